@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Scheduled backups, and a new cluster from the newest valid one."""
 
+import fcntl
 import pathlib
 import shutil
 import subprocess
@@ -58,6 +59,18 @@ class Backup(unittest.TestCase):
         self.assertIn(str(older), said)
         with self.agent() as agent:
             wait_until("the key is back", lambda: agent.get("/v1/kv/color?raw").body == b"blue")
+
+    def test_a_save_leaves_the_file_of_a_running_one_alone_and_replaces_that_of_a_killed_one(self):
+        saved, unfinished = self.directory / "saved", self.directory / "saved.unfinished"
+        with self.agent() as agent:
+            def save():
+                command = [BINARY, "snapshot", "save", saved, "--http-addr", f"http://127.0.0.1:{agent.http_port}"]
+                return subprocess.run(command, capture_output=True, timeout=60).returncode
+
+            with unfinished.open("w") as running:
+                fcntl.flock(running, fcntl.LOCK_EX)
+                self.assertEqual((save(), saved.exists(), unfinished.exists()), (1, False, True))
+            self.assertEqual((save(), saved.exists(), unfinished.exists()), (0, True, False))
 
     def test_an_unwritable_folder_is_reported_and_does_no_harm(self):
         (self.directory / "file").write_text("no folder")

@@ -18,6 +18,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <sys/file.h>
 #include <unistd.h>
 
 namespace agent::cli {
@@ -45,11 +46,23 @@ int reported(const Console& console, const char* name, Work work) {
     }
 }
 
+// Its writer holds a lock on it. One without a lock is left from a command that was killed.
+bool is_being_written(const fs::path& path) {
+    const int found = ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (found < 0) return false;
+    const bool is_locked = ::flock(found, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    ::close(found);
+    return is_locked;
+}
+
 int create_unfinished(const fs::path& path) {
+    if (is_being_written(path))
+        throw std::runtime_error("another command is writing " + path.string());
     fs::remove(path);
     const int made = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (made < 0)
         throw std::runtime_error("cannot write " + path.string() + ": " + std::strerror(errno));
+    ::flock(made, LOCK_EX | LOCK_NB);
     return made;
 }
 
@@ -60,13 +73,14 @@ struct Unfinished {
         : path(std::move(name)), file(create_unfinished(path), std::ios::out | std::ios::binary) {}
     ~Unfinished() {
         std::error_code ignored;
-        fs::remove(path, ignored);
+        if (!is_kept) fs::remove(path, ignored);
     }
     Unfinished(const Unfinished&) = delete;
     Unfinished& operator=(const Unfinished&) = delete;
 
     const fs::path path;
     __gnu_cxx::stdio_filebuf<char> file;
+    bool is_kept = false;  // under another name. The path may then belong to the next command.
 };
 
 // Writes the snapshot to `out`. Returns the exit code.
@@ -109,6 +123,7 @@ int save(const Console& console, const SnapshotOptions& options) {
     if (code != exit_ok) return code;
     const auto saved = coord::inspect_snapshot(unfinished.path);
     coord::keep_snapshot(unfinished.path, target);
+    unfinished.is_kept = true;
     console.out << options.file << ": index " << saved.index << ", " << saved.all.znodes
                 << " znodes, " << fs::file_size(target) << " bytes\n";
     return exit_ok;
