@@ -473,7 +473,9 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
     static_cast<void>(co_await here_->client.sync(members_path));
     co_await follow_servers();
     auto core = co_await list_servers_();
+    auto turn = co_await replacing_.lock();
     const auto done = co_await revoke_host(admissions_->tree(), node, std::move(core), replace);
+    turn.reset();
     if (const auto* refusal = std::get_if<Refusal>(&done))
         co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
     co_await retire_(std::move(node));
@@ -488,6 +490,7 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
 coord::Task<ClusterAnswer> HostMembership::replace() {
     if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    const auto turn = co_await replacing_.lock();
     const auto done = co_await replace_in_tree(admissions_->tree(), [this](auto servers) {
         return keeper_->replace_authority(std::move(servers));
     });

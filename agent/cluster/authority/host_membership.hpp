@@ -12,6 +12,7 @@
 
 #include "agent/base/config/config_fwd.hpp"
 #include "agent/base/config/settings/cluster.hpp"
+#include "agent/base/host/async_mutex.hpp"
 #include "agent/base/host/network.hpp"
 #include "agent/cluster/authority/address_choice.hpp"
 #include "agent/cluster/authority/address_watch.hpp"
@@ -138,6 +139,7 @@ private:
     std::optional<Admissions> admissions_;     // if this host has the authority's key
     std::optional<ServerMover> mover_;         // if it has joined, and is not a server
     std::size_t changes_ = 0;                  // of the authority, in progress
+    host::AsyncMutex replacing_{io_};          // The keeper has room for one next authority.
     std::string why_restart_;                  // after these changes; empty: no restart is pending
     bool is_starting_again_ = false;
     coord::Fault unused_{"agent.authority", "cluster_not_used", coord::Severity::notice};

@@ -14,23 +14,31 @@ namespace agent::authority {
 
 coord::Task<std::variant<coord::Op, Refusal>>
 begin_replacement(const AuthorityTree& tree, MakeAuthority replace, std::string revoked) {
+    const auto found = co_await tree.client.get_data(tree.path("current"));
     const auto all = co_await tree.list();
-    if (!all) co_return Refusal{no_answer};
+    if (!found || !all) co_return Refusal{no_answer};
     const auto authority = key_of(tree.credentials.authority.certificate);
+    // Hosts that have followed another server's new authority would not trust a second successor.
+    if (const auto now = decode_current_authority(found->data);
+        now.key != authority && now.until_ms != 0)
+        co_return Refusal{"the cluster's authority is being replaced already, and this server has "
+                          "not followed yet: try again in a moment"};
     std::vector<std::string> servers;
     for (const auto& one : *all) {
-        if (one.key == revoked || one.host.role == HostRole::agent) continue;
+        // A late host would be locked out. Only the revocation of a server cannot wait for agents.
+        const bool is_agent = one.host.role == HostRole::agent;
+        if (one.key == revoked || (is_agent && !revoked.empty())) continue;
         if (tree.credentials.authority.former && one.authority != authority) {
             co_return Refusal{"the cluster's authority is being replaced already, and " +
                               one.host.node +
                               " has not followed: start it, or remove and revoke it first"};
         }
-        servers.push_back(one.key);
+        if (!is_agent) servers.push_back(one.key);
     }
     const auto next = replace(std::move(servers));
     const CurrentAuthority current{key_of(next.certificate),
                                    tree.clock_ms() + in_ms(authority_followed)};
-    co_return coord::SetDataOp{tree.path("current"), encode(current)};
+    co_return coord::SetDataOp{tree.path("current"), encode(current), found->stat.version};
 }
 
 coord::Task<std::variant<std::monostate, Refusal>> replace_in_tree(const AuthorityTree& tree,
