@@ -123,6 +123,9 @@ class Joining(BareHosts):
         second.refusal("join", first.invite("--server"))
         second.refusal("invite")
 
+        third.run("curl", "-sf", "-X", "PUT", "-d", '{"Node": "printer", "Address": "192.0.2.9"}', "localhost:8500/v1/catalog/register", check=True)
+        self.assertIn("roster join --discard", third.refusal("join", first.invite("--server")))
+        third.run("curl", "-sf", "-X", "PUT", "-d", '{"Node": "printer"}', "localhost:8500/v1/catalog/deregister", check=True)
         self.make_dns_name(third)
         self.assertIn("roster join --discard", third.refusal("join", first.invite("--server")))
         third.roster("join", "--discard", first.invite("--server"))

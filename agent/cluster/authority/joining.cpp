@@ -1,5 +1,6 @@
 #include "agent/cluster/authority/joining.hpp"
 
+#include "agent/base/model/imported_node.hpp"
 #include "agent/base/model/record_json.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/within.hpp"
@@ -177,18 +178,21 @@ coord::Task<ClusterAnswer> Joining::join_with(Attempt attempt) {
     co_return ClusterAnswer{.restarts = true};
 }
 
-// Whether this host's cluster has other hosts. After a rename, the host's old entry remains until
-// its old session ends.
-coord::Task<bool> Joining::has_others(std::vector<std::string> names) {
+// After a rename, the host's old entry remains until its old session ends. Imported nodes do not
+// count, because their source still has them.
+coord::Task<Joining::Others> Joining::find_others(std::vector<std::string> names) {
     std::string own;
     std::ifstream(host_.data_dir / "node-id") >> own;
+    Others others;
     for (const auto& name : names) {
         const auto found = co_await host_.client.get_data(std::string(nodes_root) + "/" + name);
         if (!found) continue;
-        const auto record = decode_node(found->data);
-        if (!record.value || record.value->id != own) co_return true;
+        const auto record = decode_node(found->data).value;
+        if (record && (record->id == own || (record->external && is_imported(*record)))) continue;
+        (record && record->external ? others.has_machines : others.has_hosts) = true;
+        if (others.has_hosts) break;
     }
-    co_return false;
+    co_return others;
 }
 
 // Returns why this host cannot leave its cluster, even with `discard`; empty: it can.
@@ -198,7 +202,9 @@ coord::Task<std::string> Joining::find_duty() {
     const auto synced = co_await host_.client.sync(std::string(nodes_root));
     if (!synced) co_return std::string();
     const auto hosts = co_await host_.client.get_children(std::string(nodes_root));
-    if (!hosts || !co_await has_others(hosts->names)) co_return std::string();
+    if (!hosts) co_return std::string();
+    const auto others = co_await find_others(hosts->names);
+    if (!others.has_hosts) co_return std::string();
     std::string text =
         "this host has a cluster with other hosts. To let the host that has printed "
         "this token join it, run 'roster invite' here and 'roster join' there. To move "
@@ -223,9 +229,11 @@ coord::Task<std::string> Joining::find_loss() {
     std::size_t admitted = 0;
     if (credentials_)
         admitted = co_await count(authority_path(credentials_->authority_name()) + "/names");
-    if (admitted > 1 || co_await has_others(hosts->names))
+    const auto others = co_await find_others(hosts->names);
+    if (admitted > 1 || others.has_hosts)
         co_return "this host has a cluster with other hosts ('roster invite' on one of its servers "
                   "lets more join)";
+    if (others.has_machines) co_return "this host has registered machines without an agent";
     if (const auto keys = co_await count(std::string(kv_root)); keys > 0)
         co_return fmt::format("this host has {} keys in its key-value store", keys);
     if (const auto names = co_await count("/roster/dns"); names > 0)

@@ -42,9 +42,15 @@ private:
         std::string shared_secret;  // empty: the token has an invitation
     };
 
+    // The other nodes in this host's cluster. The search ends at the first host.
+    struct Others {
+        bool has_hosts = false;
+        bool has_machines = false;  // without an agent
+    };
+
     [[nodiscard]] bool is_member(const JoinToken& token) const;
     coord::Task<bool> is_turned_away(JoinToken token);
-    coord::Task<bool> has_others(std::vector<std::string> names);
+    coord::Task<Others> find_others(std::vector<std::string> names);
     coord::Task<std::string> find_duty();
     coord::Task<ClusterAnswer> join_alone(Attempt attempt);
     coord::Task<ClusterAnswer> join_with(Attempt attempt);

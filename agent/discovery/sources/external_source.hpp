@@ -11,6 +11,7 @@
 //          The source's own node always exists. Further nodes come and go with the other system's.
 // Fails:   problems(). A failed write is retried after a second.
 
+#include "agent/base/model/imported_node.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
@@ -32,11 +33,6 @@
 
 namespace agent::sources {
 
-// In the metadata of the node, with the scope of the source.
-inline constexpr const char* source_scope_key = "roster-import";
-
-// In the metadata of its further nodes, with its name.
-inline constexpr const char* source_node_key = "roster-imported-by";
 // The node of the bridge to Consul. It has no instances: they are on its further nodes.
 inline constexpr const char* bridge_node = "consul-bridge";
 

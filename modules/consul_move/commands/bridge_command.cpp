@@ -99,7 +99,7 @@ std::variant<std::set<std::string>, ApiFailure> list_copied_nodes(const ApiClien
         if (name.ends_with("-consul")) names.insert(name);
     const auto nodes =
         read_objects(get_whole(api, "/v1/catalog/nodes?consistent"), [](const JsonReader& node) {
-            return std::pair(node.text("Node"), node.inner("Meta").text(sources::source_node_key));
+            return std::pair(node.text("Node"), node.inner("Meta").text(source_node_key));
         });
     if (const auto* failure = std::get_if<ApiFailure>(&nodes)) return *failure;
     for (const auto& [name, source] : std::get<0>(nodes)) {
