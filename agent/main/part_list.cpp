@@ -28,7 +28,7 @@ using Gets = extension::Parts::Catalog;
 void add_silence_watch(const Identity& self, const Knowledge& known) {
     const auto& outside = self.environment;
     const auto& config = self.config;
-    self.parts.make<connections::SilenceWatch>(
+    auto& watch = self.parts.own<connections::SilenceWatch>(
         outside.io,
         connections::SilenceNeeds{
             outside.clocks, outside.threads, outside.network, outside.prober, outside.hook_table},
@@ -36,7 +36,8 @@ void add_silence_watch(const Identity& self, const Knowledge& known) {
                                   .question = catalog::dns_question(config.dns, config.zone),
                                   .close_dead = config.connections.close_dead,
                                   .problem_after = config.coord.session_timeout * 3 / 2},
-        known.restored ? narrow(known.restored, catalog::Scope::home).get() : nullptr);
+        known.restored ? narrow(known.restored, catalog::Scope::plain).get() : nullptr);
+    self.parts.add(watch, Gets::plain_names);
 }
 
 void add_session(const Identity& self, const Knowledge& known, const OwnServices& own) {

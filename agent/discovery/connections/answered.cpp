@@ -37,6 +37,21 @@ bool AnsweredEndpoints::fails_open(const catalog::InstanceView* instance) const 
     return choice.fail_open;
 }
 
+AnsweredEndpoints::Abroad AnsweredEndpoints::find_abroad(const catalog::ServiceView* view) const {
+    if (view == nullptr || !view->abroad) return {};
+    Abroad abroad{.nodes = {}, .replaces_home = true};
+    for (const auto& choice : catalog::select(*view, question_)) {
+        if (!catalog::is_in(choice.rule) || choice.rule == catalog::Rule::stand_by) continue;
+        if (choice.site == nullptr) {
+            abroad.replaces_home = false;
+            continue;
+        }
+        const auto node = catalog::node_in_site(choice.instance->record.node(), choice.site->site);
+        for (const auto& endpoint : endpoints_of(*choice.instance)) abroad.nodes[endpoint] = node;
+    }
+    return abroad;
+}
+
 std::vector<host::Endpoint>
 AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::ServiceView> view) {
     auto& service = services_[name];
@@ -54,18 +69,20 @@ AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::S
         for (const auto& instance : catalog::instances_of(service.view.get()))
             changes.push_back({.after = &instance});
     }
-    std::vector<host::Endpoint> gone;
+    const auto abroad_before = std::exchange(service.abroad, find_abroad(service.view.get()));
+    for (const auto& [endpoint, node] : service.abroad.nodes) ++endpoints_[{endpoint, &service}];
     for (const auto& [was, is] : changes) {
         if (is_in(is, service.is_open()))
             for (const auto& endpoint : endpoints_of(*is)) ++endpoints_[{endpoint, &service}];
     }
-    for (const auto& [was, is] : changes) {
-        if (!is_in(was, was_open)) continue;
-        for (const auto& endpoint : endpoints_of(*was)) {
-            if (--endpoints_.at({endpoint, &service}) == 0) endpoints_.erase({endpoint, &service});
-            if (!contains(endpoint)) gone.push_back(endpoint);
-        }
-    }
+    std::vector<host::Endpoint> gone;
+    const auto remove = [&](const host::Endpoint& endpoint) {
+        if (--endpoints_.at({endpoint, &service}) == 0) endpoints_.erase({endpoint, &service});
+        if (!contains(endpoint)) gone.push_back(endpoint);
+    };
+    for (const auto& [was, is] : changes)
+        if (is_in(was, was_open)) std::ranges::for_each(endpoints_of(*was), remove);
+    for (const auto& [endpoint, node] : abroad_before.nodes) remove(endpoint);
     if (!service.view) services_.erase(name);
     return gone;
 }
@@ -95,6 +112,7 @@ std::string AnsweredEndpoints::node_at(const host::Endpoint& endpoint) const {
     const auto services = find_at(endpoint);
     if (services.empty()) return node;
     const auto& service = *services.front();
+    if (service.abroad.nodes.contains(endpoint)) return service.abroad.nodes.at(endpoint);
     for (const auto& instance : service.view->instances) {
         if (std::ranges::count(endpoints_of(instance), endpoint) > 0 &&
             is_in(&instance, service.is_open()))
@@ -107,6 +125,9 @@ bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
                                    const std::set<host::Endpoint>& silent) const {
     const auto is_silent = [&](const auto& one) { return silent.contains(one); };
     return std::ranges::all_of(find_at(endpoint), [&](const auto* service) {
+        const auto answers = [&](const auto& one) { return !is_silent(one.first); };
+        if (std::ranges::any_of(service->abroad.nodes, answers)) return true;
+        if (service->abroad.replaces_home) return false;
         return std::ranges::any_of(service->view->instances, [&](const auto& instance) {
             return is_in(&instance, service->is_open()) &&
                    std::ranges::none_of(endpoints_of(instance), is_silent);

@@ -4,7 +4,8 @@
 // Fed by:  Silence, with the catalog's services.
 // Thread:  agent. Pure.
 // Holds:   an instance without a port, or with a hostname instead of an address, has no endpoint.
-//          A change takes time for the changed instances. The question has no tags.
+//          A change takes time for the changed instances, and for all of a service that has other
+//          sites in its view. The question has no tags.
 
 #include "agent/base/host/sockets.hpp"
 #include "agent/discovery/catalog/selection.hpp"
@@ -38,14 +39,21 @@ public:
                                   const std::set<host::Endpoint>& silent) const;
 
 private:
+    // The instances of other sites in the answers of a service.
+    struct Abroad {
+        std::map<host::Endpoint, std::string> nodes;
+        bool replaces_home = false;  // No instance of this site is in the answers, however healthy.
+    };
     struct Service {
         std::shared_ptr<const catalog::ServiceView> view;
         std::size_t healthy = 0;       // instances that are in the answers by their own state
         std::size_t failing_open = 0;  // instances with dns-none-healthy = "all"
+        Abroad abroad;
 
         [[nodiscard]] bool is_open() const { return healthy == 0 && failing_open > 0; }
     };
 
+    [[nodiscard]] Abroad find_abroad(const catalog::ServiceView* view) const;
     [[nodiscard]] bool is_in(const catalog::InstanceView* instance, bool is_open) const;
     [[nodiscard]] bool fails_open(const catalog::InstanceView* instance) const;
     [[nodiscard]] std::vector<const Service*> find_at(const host::Endpoint& endpoint) const;

@@ -2,6 +2,7 @@
 
 #include "tests/support/publications.hpp"
 #include "tests/support/random_service.hpp"
+#include "tests/support/remote_instances.hpp"
 
 #include <gtest/gtest.h>
 
@@ -53,6 +54,35 @@ TEST(AnsweredEndpoints, an_endpoint_that_is_the_last_of_one_service_has_no_other
     answered.put("api", support::make_service("api", {{answering_host}}));
 
     EXPECT_FALSE(answered.has_others(silent, {silent}));
+}
+
+TEST(AnsweredEndpoints, has_the_instances_of_a_site_while_the_name_has_failed_over_to_it) {
+    sites::Sites sites{{support::linked_site("east"), support::own_site("west")}, {{"web"}}};
+    const auto whole = [&](Health at_home) {
+        const auto east = support::make_service(
+            "web", {{answering_host}, {.node = nullptr, .address = "10.0.0.8"}});
+        const auto west = support::make_service(
+            "web", {{.node = nullptr, .address = "10.0.0.1", .health = at_home}});
+        return catalog::make_whole(
+            "web",
+            catalog::arrange(west, {{"east", east->instances}}, sites, sites.rule_of("web")));
+    };
+    AnsweredEndpoints answered({.where = {catalog::Scope::plain}});
+    const auto one = answered_at("10.0.0.7");
+    const auto other = answered_at("10.0.0.8");
+
+    answered.put("web", whole(Health::critical));
+
+    EXPECT_EQ(answered.node_at(one), "host7.east");
+    EXPECT_TRUE(answered.has_others(one, {one}));
+    EXPECT_FALSE(answered.has_others(one, {one, other}));
+    EXPECT_TRUE(answered.put("web", whole(Health::critical)).empty());
+    EXPECT_EQ(answered.put("web", whole(Health::passing)), (std::vector{one, other}));
+
+    sites.rules.front().to = {"east", "west"};
+    answered.put("web", whole(Health::passing));
+
+    EXPECT_FALSE(answered.has_others(one, {one, other})) << "the passive instance takes no client";
 }
 
 std::set<host::Endpoint> select_endpoints(const catalog::ServiceView& service,
