@@ -1,5 +1,7 @@
 #include "agent/discovery/gate/rule.hpp"
 
+#include "agent/discovery/catalog/any_case.hpp"
+
 #include <algorithm>
 #include <cstdlib>
 #include <map>
@@ -78,6 +80,15 @@ public:
             if (!verdict.may_go()) return verdict;
             if (warning.why.empty()) warning = std::move(verdict);
         }
+        // Only a person can move a role first. Other work would wait for ever.
+        if (wanted_.work != Work::drain || !warning.why.empty()) return warning;
+        for (const auto& [folded, service] : services_) {
+            const auto role = find_lost_role(service);
+            if (role.empty()) continue;
+            return {Answer::wait,
+                    service.name + " would have no serving instance with the tag " + role,
+                    service.name};
+        }
         return warning;
     }
 
@@ -153,6 +164,34 @@ private:
         if (rest.staying < needed)
             return {Answer::wait,
                     "another instance of " + service.name + " has only just begun to serve"};
+        return {};
+    }
+
+    // Returns a tag that a check gives to an instance of the request, and that no other serving one has.
+    [[nodiscard]] std::string find_lost_role(const Concerned& service) const {
+        const auto view = situation_.find_service(service.name);
+        const auto& instances = catalog::instances_of(view.get());
+        const auto is_wanted = [&](const auto& instance) {
+            return instance.record.node() == host_ && service.ids.contains(instance.record.id());
+        };
+        const auto out = list_reserved(service);
+        const auto stays = [&](const auto& instance) {
+            const Place place{instance.record.node(), instance.record.id()};
+            return !is_wanted(instance) && serves(instance) && !out.contains(place) &&
+                   !whole_hosts_.contains(place.first);
+        };
+        for (const auto& instance : instances) {
+            if (!is_wanted(instance) || !serves(instance)) continue;
+            for (const auto& [check, status] : instance.record.checks()) {
+                const std::string tag(check.tag);
+                const auto keeps_it = [&](const auto& other) {
+                    return stays(other) && catalog::has_tag(other, tag);
+                };
+                if (!tag.empty() && catalog::has_tag(instance, tag) &&
+                    std::none_of(instances.begin(), instances.end(), keeps_it))
+                    return tag;
+            }
+        }
         return {};
     }
 

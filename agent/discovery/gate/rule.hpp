@@ -6,7 +6,7 @@
 // Holds:   of a service with several instances, registered or expected, one that serves stays, and
 //          half of the expected number. No more permits are held for it than the largest of their
 //          batches. An instance under a permit does not count as staying. One that does not serve
-//          may always go.
+//          may always go. The last one with a role, such as a primary, is not drained.
 
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/gate/permit.hpp"

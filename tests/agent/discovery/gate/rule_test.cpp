@@ -21,11 +21,21 @@ protected:
         held.push_back(one);
         return one->permits.front();
     }
+    // A check decides about the tag "primary" of each instance.
+    [[nodiscard]] std::shared_ptr<const catalog::ServiceView>
+    make_service(const std::string& name) const {
+        auto view = *support::make_service(name, instances);
+        for (auto& instance : support::edit(view))
+            support::change_record(instance, [](auto& record) {
+                record.checks.emplace_back().definition.tag = "primary";
+            });
+        return std::make_shared<const catalog::ServiceView>(std::move(view));
+    }
     [[nodiscard]] Verdict verdict() const {
         return judge("a",
                      wanted,
                      {held,
-                      [this](const auto& name) { return support::make_service(name, instances); },
+                      [this](const auto& name) { return make_service(name); },
                       [this](const auto&) { return expected; },
                       1000,
                       settling});
@@ -50,6 +60,21 @@ TEST_F(GateRule, the_last_of_several_stays_and_the_only_one_goes) {
     EXPECT_TRUE(may_go());
     instances[4].maintenance = true;
     EXPECT_FALSE(may_go());
+}
+
+TEST_F(GateRule, the_last_instance_with_a_role_is_not_drained) {
+    place("abc");
+    instances[0].tags = {"blue", "primary"};
+    wanted.work = Work::drain;
+    EXPECT_FALSE(may_go());
+
+    instances[1].tags = {"primary"};
+    EXPECT_EQ(verdict(), Verdict());
+
+    hold("b", "web-2", 5);
+    EXPECT_FALSE(may_go());
+    wanted.work = Work::job;
+    EXPECT_EQ(verdict(), Verdict());
 }
 
 TEST_F(GateRule, half_of_the_expected_number_stays) {
