@@ -28,7 +28,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 import machines  # noqa: E402
 from outage_hosts import running_site  # noqa: E402
-from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LOST_REQUEST  # noqa: E402
+from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, NO_ALERT  # noqa: E402
 from outage_script import FAULTS, STUCK, WORK, Script  # noqa: E402
 
 
@@ -38,11 +38,11 @@ def run(seed: int, deadline: float, counts: collections.Counter[str]) -> None:
         while True:
             kinds = kinds or script.shuffled(OPTIONS.steps or FAULTS + WORK)
             step, violations = script.play(kinds.pop())
-            alerts = sum(alert.finding["state"] == "found" for alert in step.alerts)
-            counts.update(faults=step.fault is not None, work=step.work is not None, requests=len(step.requests), alerts=alerts)
-            took = time.monotonic() - step.begun
+            alerts = sum(alert.finding["state"] == "found" for alert in step.history.alerts)
+            counts.update(faults=step.fault is not None, work=step.work is not None, requests=len(step.history.requests), alerts=alerts)
+            took = time.monotonic() - step.history.begun
             print(f"{time.strftime('%T', time.localtime(time.time() - took))} seed {seed}: {step.name}: {took:.0f} s, "
-                  f"{sum(bool(request.error) for request in step.requests)} requests failed, {alerts} alerts", flush=True)
+                  f"{sum(bool(request.error) for request in step.history.requests)} requests failed, {alerts} alerts", flush=True)
             for violation in violations:
                 counts[violation.kind] += violation.count
                 print(f"  VIOLATION seed {seed}, {step.name}: {violation.kind}: {violation.evidence}", flush=True)
@@ -65,7 +65,7 @@ def main() -> None:
     print(f"\n{OPTIONS.seeds} seeds in {(time.monotonic() - begun) / 60:.0f} minutes")
     for label, key in {"faults": "faults", "steps with planned work": "work", "requests": "requests", "alerts": "alerts",
                        "outages that were green": GREEN_OUTAGE, "false alarms": FALSE_ALARM, "requests lost in planned work": LOST_REQUEST,
-                       "steps that did not end well": STUCK}.items():
+                       "requests beyond the stated time": LONG_OUTAGE, "missing alerts": NO_ALERT, "steps that did not end well": STUCK}.items():
         print(f"{label:<32}{counts[key]:>8}")
 
 

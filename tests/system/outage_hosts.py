@@ -25,7 +25,7 @@ from typing import Any, NamedTuple
 import machines
 from installed_hosts import InstalledHost, form_cluster, installed_hosts
 from isolation import CLONE_NEWNET
-from outage_judge import NO_ADDRESS, Alert, Request, Services, Status
+from outage_judge import NO_ADDRESS, Alert, Request, Status
 from roster import PATIENCE, wait_until
 from ten_hosts import on_each
 
@@ -60,7 +60,8 @@ SERVICES = {
     "billing": Service(8085, (5,), START + DRAIN + "[X-Roster]\nPort={port}\n"),
 }
 BALANCED = ("web", "api", "shop", "db")
-KINDS = Services(several=frozenset({"web", "api", "shop"}), draining=frozenset({"web", "api", "shop"}), young=frozenset({"billing"}))
+SEVERAL = ("web", "api", "shop")  # They have several instances, so planned work must cost them no request.
+YOUNG = ("billing",)  # Nothing expects it, so a notice is enough.
 
 # Like most programs, it does not listen at once, and SIGTERM ends it at once. Files in /run make it misbehave.
 SERVE = """
@@ -170,9 +171,9 @@ class Client:
         return Request(begun, time.monotonic(), self.host, self.way, self.service, error)
 
     def use(self) -> str:
-        asked = "nginx" if self.way == "nginx" else "lookup"
+        asked = "nginx" if self.way == "balancer" else "lookup"
         try:
-            if self.way == "nginx":
+            if self.way == "balancer":
                 code, body = get("127.0.0.1", 80, name=self.service)
             else:
                 if (now := time.monotonic()) >= self.expires:
@@ -220,7 +221,7 @@ class Site:
         for number in self.hosts:
             self.repeat(number, lambda name=self.hosts[number].name: ask_status(name), self.statuses)
         for number in CLIENTS:
-            for way, services in {"dns": SERVICES, "nginx": BALANCED}.items():
+            for way, services in {"dns": SERVICES, "balancer": BALANCED}.items():
                 for service in services:
                     self.repeat(number, Client(self.hosts[number].name, way, service).request, self.requests)
 

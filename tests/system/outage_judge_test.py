@@ -1,14 +1,16 @@
 #!/usr/bin/python3
-"""The judge of outages_test.py finds each kind of violation in made-up records, and accepts truthful ones."""
+"""The judge of real and simulated hosts finds each kind of violation in made-up records, and accepts truthful ones."""
 
 import math
 import unittest
 
 import cases
-from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LOST_REQUEST, NO_ADDRESS, Alert, Request, Services, Span, Status, Step, judge
+import outage_judge as rules
+from guarantees import TABLE, Settings
+from outage_judge import ANY, Alert, Comparison, Fault, History, Ownership, Reading, Request, Status, Write
 
-SERVICES = Services(several=frozenset({"web", "shop"}), draining=frozenset({"web"}), young=frozenset({"billing"}))
-SECONDS = range(60)
+SECONDS = range(120)
+SETTINGS = Settings(check=3, alerts_after=10)
 
 
 def overview(name=None, section="Wrong", kind="service"):
@@ -16,22 +18,54 @@ def overview(name=None, section="Wrong", kind="service"):
     return {"Well": not lists["Wrong"], "Text": "", "Core": {"Reachable": kind != "core"}, **lists}
 
 
-def says(host, shown=None, during=()):
+def says(host, shown=None, during=(), **more):
     """One status a second: `shown` in these seconds, and otherwise green."""
-    return [Status(second, host, shown if second in during else overview()) for second in SECONDS]
+    return [Status(second, host, shown if second in during else overview(), **more) for second in SECONDS]
 
 
-def fails(service, during, way="dns", error="refused", host="host1"):
-    return [Request(second, second, host, way, service, error if second in during else "") for second in SECONDS]
+def fails(service, during, way="dns", event="ended", **truth):
+    return [Request(second, second, "host1", way, service, "refused" if second in during else "", event, **truth) for second in SECONDS]
 
 
-def verdict(**record):
-    return [(violation.kind, violation.count) for violation in judge(Step("made up", begun=0, needs=5, **record), SERVICES)]
+def verdict(**records):
+    return [(violation.kind, violation.count) for violation in rules.judge(History(SETTINGS, **records))]
 
 
-class Outages(unittest.TestCase):
-    def verdict(self, requests, *statuses, **more):
-        return verdict(fault=Span(10, 30), requests=requests, statuses=sum(statuses, []), **more)
+class Table(unittest.TestCase):
+    def test_every_cell_of_the_manual_is_a_time(self):
+        self.assertGreater(len(TABLE), 10)
+        for event, row in TABLE.items():
+            for column in row:
+                self.assertGreaterEqual(SETTINGS.time(event, column), 0)
+
+    def test_times_follow_from_the_settings(self):
+        self.assertEqual(Settings(check=3, ttl=5).time("ill", "dns") - Settings(check=2, ttl=1).time("ill", "dns"), 5)
+        self.assertEqual(SETTINGS.time("ended", "kept"), math.inf)
+
+
+class LongOutages(unittest.TestCase):
+    def verdict(self, during, **truth):
+        return verdict(requests=fails("web", during, **{"since": 10, "has_instance": True} | truth))
+
+    def test_a_client_may_fail_for_the_stated_time(self):
+        self.assertEqual(self.verdict(range(10, 14)), [])
+        self.assertEqual(self.verdict(range(10, 16)), [(rules.LONG_OUTAGE, 2)])
+
+    def test_the_time_depends_on_the_event_and_on_the_client(self):
+        self.assertEqual(self.verdict(range(10, 16), event="ill"), [])
+        self.assertEqual(self.verdict(range(10, 14), way="virtual"), [(rules.LONG_OUTAGE, 1)])
+        self.assertEqual(self.verdict(SECONDS, way="kept"), [])
+
+    def test_nothing_is_owed_without_a_living_instance(self):
+        self.assertEqual(self.verdict(range(10, 60), has_instance=False), [])
+
+    def test_planned_work_costs_no_request(self):
+        self.assertEqual(self.verdict([11, 40], event="planned"), [(rules.LOST_REQUEST, 2)])
+
+
+class GreenOutages(unittest.TestCase):
+    def verdict(self, requests, *statuses):
+        return verdict(faults=[Fault("ended", 10, 30)], requests=requests, statuses=sum(statuses, []))
 
     def test_an_outage_that_all_hosts_name_in_time_is_accepted(self):
         self.assertEqual(self.verdict(fails("web", range(10, 30)), says("host1", overview("web"), range(11, 31)),
@@ -47,71 +81,123 @@ class Outages(unittest.TestCase):
                                "no answer": says("host2", None, range(10, 30))}.items():
             with self.subTest(what):
                 self.assertEqual(self.verdict(fails("web", range(10, 30)), says("host1", overview("web"), range(10, 30)), statuses),
-                                 [(GREEN_OUTAGE, 1)])
+                                 [(rules.GREEN_OUTAGE, 1)])
 
     def test_every_third_request_is_an_outage_but_short_ones_are_not(self):
-        self.assertEqual(self.verdict(fails("web", range(10, 30, 3)), says("host1")), [(GREEN_OUTAGE, 1)])
+        self.assertEqual(self.verdict(fails("web", range(10, 30, 3)), says("host1")), [(rules.GREEN_OUTAGE, 1)])
         self.assertEqual(self.verdict(fails("web", [*range(10, 15), *range(25, 30)]), says("host1")), [])
 
     def test_each_service_counts_once(self):
-        requests = fails("web", range(10, 30)) + fails("web", range(10, 30), way="nginx") + fails("shop", range(10, 30))
-        self.assertEqual(self.verdict(requests, says("host1"), says("host2")), [(GREEN_OUTAGE, 1)] * 2)
+        requests = fails("web", range(10, 30)) + fails("web", range(10, 30), way="balancer") + fails("shop", range(10, 30))
+        self.assertEqual(self.verdict(requests, says("host1"), says("host2")), [(rules.GREEN_OUTAGE, 1)] * 2)
 
-    def test_a_notice_is_enough_for_a_young_service(self):
-        self.assertEqual(self.verdict(fails("billing", range(10, 30)), says("host1", overview("billing", "Notices"), range(10, 30))), [])
+    def test_the_time_begins_when_the_record_says(self):
+        self.assertEqual(self.verdict(fails("web", range(10, 30), since=24), says("host1")), [])
 
-    def test_only_the_balancers_own_host_explains_its_failures(self):
-        requests = fails("web", range(10, 30), way="nginx")
+    def test_what_roster_cannot_see_is_not_held_against_it(self):
+        self.assertEqual(self.verdict(fails("web", range(10, 30), event="unchecked"), says("host1")), [])
+
+    def test_the_record_says_where_else_the_outage_may_be_told(self):
+        notice = says("host1", overview("billing", "Notices"), range(10, 30))
+        self.assertEqual(self.verdict(fails("billing", range(10, 30), sections=("Wrong", "Notices")), notice), [])
+        requests = fails("web", range(10, 30), also_told_by=frozenset({"host1"}))
         self.assertEqual(self.verdict(requests, says("host2", overview("host1", kind="host"), range(10, 30))), [])
-        self.assertEqual(self.verdict(requests, says("host2", overview("host3", kind="host"), range(10, 30))), [(GREEN_OUTAGE, 1)])
+        self.assertEqual(self.verdict(requests, says("host2", overview("host3", kind="host"), range(10, 30))), [(rules.GREEN_OUTAGE, 1)])
 
     def test_a_host_without_the_core_need_only_say_that(self):
         self.assertEqual(self.verdict(fails("web", range(10, 30)), says("host1", overview("core", kind="core"), range(10, 30))), [])
 
     def test_a_host_that_is_cut_off_may_be_silent_but_not_green(self):
-        requests, cut_off = fails("web", range(10, 30)), frozenset({"host2"})
-        self.assertEqual(self.verdict(requests, says("host2", None, range(10, 30)), cut_off=cut_off), [])
-        self.assertEqual(self.verdict(requests, says("host2"), cut_off=cut_off), [(GREEN_OUTAGE, 1)])
-
-    def test_the_clients_of_such_a_host_do_not_count(self):
-        self.assertEqual(self.verdict(fails("web", range(10, 30), host="host2"), says("host1"), cut_off=frozenset({"host2"})), [])
+        self.assertEqual(self.verdict(fails("web", range(10, 30)), says("host2", None, range(10, 30), is_cut_off=True)), [])
+        self.assertEqual(self.verdict(fails("web", range(10, 30)), says("host2", is_cut_off=True)), [(rules.GREEN_OUTAGE, 1)])
 
 
-class Alarms(unittest.TestCase):
+class Alerts(unittest.TestCase):
+    def verdict(self, during, *alerts, can_alert=True):
+        return verdict(faults=[Fault("ended", 0)], requests=fails("web", during, can_alert=can_alert),
+                       alerts=[Alert(at, {"id": "web", "state": state}) for at, state in alerts])
+
+    def test_a_long_outage_needs_an_alert_that_is_open_meanwhile(self):
+        self.assertEqual(self.verdict(range(20, 80), (35, "found"), (81, "ended")), [])
+        self.assertEqual(self.verdict(range(20, 80), (5, "found")), [])
+        self.assertEqual(self.verdict(range(20, 80), (5, "found"), (9, "ended")), [(rules.NO_ALERT, 1)])
+        self.assertEqual(self.verdict(range(20, 80), (90, "found")), [(rules.NO_ALERT, 1)])
+
+    def test_short_outages_that_come_again_and_again_need_one_too(self):
+        self.assertEqual(self.verdict(range(20, 80, 10)), [(rules.NO_ALERT, 1)])
+        self.assertEqual(self.verdict(range(20, 40)), [])
+
+    def test_an_alert_about_something_else_does_not_count(self):
+        faults = [Fault("lost", 0, names={"web", "host2"}), Fault("host", 0, names={"host3"})]
+        for host, expected in (("host2", []), ("host3", [(rules.NO_ALERT, 1)])):
+            self.assertEqual(verdict(faults=faults, requests=fails("web", range(20, 80), can_alert=True),
+                                     alerts=[Alert(30, {"id": host, "state": "found", "host": host})]), expected)
+
+    def test_without_a_master_none_is_due(self):
+        self.assertEqual(self.verdict(range(20, 80), can_alert=False), [])
+
+
+class FalseAlarms(unittest.TestCase):
     def test_red_is_right_only_during_a_fault_and_shortly_after(self):
-        for during, expected in ((range(10, 36), []), (range(10, 37), [(FALSE_ALARM, 1)]), ([9], [(FALSE_ALARM, 1)])):
+        for during, expected in ((range(10, 36), []), (range(10, 37), [(rules.FALSE_ALARM, 1)]), ([9], [(rules.FALSE_ALARM, 1)])):
             with self.subTest(during):
-                self.assertEqual(verdict(fault=Span(10, 30), statuses=says("host1") + says("host2", overview("web"), during)), expected)
+                self.assertEqual(verdict(faults=[Fault("ended", 10, 30)], statuses=says("host1") + says("host2", overview("web"), during)), expected)
 
     def test_red_is_right_while_clients_fail(self):
-        self.assertEqual(verdict(fault=Span(10, 11), requests=fails("web", range(10, 40)), statuses=says("host1", overview("web"), range(10, 42))), [])
+        self.assertEqual(verdict(requests=fails("web", range(10, 40)), statuses=says("host1", overview("web"), range(10, 42))), [])
 
     def test_an_alert_needs_a_fault_but_its_end_does_not(self):
-        self.assertEqual(verdict(fault=Span(10, 30), alerts=[Alert(20, {"state": "found"}), Alert(50, {"state": "ended"})]), [])
-        self.assertEqual(verdict(fault=Span(10, 30), alerts=[Alert(50, {"state": "found"})]), [(FALSE_ALARM, 1)])
+        faults = [Fault("ended", 10, 30)]
+        self.assertEqual(verdict(faults=faults, alerts=[Alert(20, {"id": "a", "state": "found"}), Alert(50, {"id": "a", "state": "ended"})]), [])
+        self.assertEqual(verdict(faults=faults, alerts=[Alert(50, {"id": "a", "state": "found"})]), [(rules.FALSE_ALARM, 1)])
+
+    def test_the_fault_must_be_one_of_what_is_named(self):
+        faults = [Fault("ended", 10, 30, {"api", "host2"})]
+        self.assertEqual(verdict(faults=faults, alerts=[Alert(20, {"id": "a", "state": "found", "service": "web", "host": "host2"})]), [])
+        self.assertEqual(verdict(faults=faults, alerts=[Alert(20, {"id": "a", "state": "found", "service": "web", "host": "host3"})],
+                                 statuses=says("host1", overview("web"), [20])), [(rules.FALSE_ALARM, 1)] * 2)
+
+    def test_planned_work_raises_no_alert_even_for_an_only_instance(self):
+        self.assertEqual(verdict(requests=fails("billing", range(10, 30), sections=("Wrong", "OnPurpose")), alerts=[Alert(20, {"state": "found"})] * 2,
+                                 statuses=says("host1", overview("billing", "OnPurpose"), range(10, 30))), [(rules.FALSE_ALARM, 1)] * 2)
 
 
-class PlannedWork(unittest.TestCase):
-    def verdict(self, **record):
-        return verdict(work=Span(0, math.inf), **record)
+class Writes(unittest.TestCase):
+    KEY = "east", "kv", "a"
 
-    def test_it_must_not_be_red(self):
-        self.assertEqual(self.verdict(statuses=says("host1", overview("web", "OnPurpose"), [20])), [])
-        self.assertEqual(self.verdict(statuses=says("host1", overview("web"), [20])), [(FALSE_ALARM, 1)])
+    def verdict(self, value, *more, at=30):
+        writes = [Write(self.KEY, "old", 1, 2, True), Write(self.KEY, "new", 10, 11, True), *more]
+        return verdict(writes=writes, readings=[Reading(at, "host1", self.KEY, value)])
 
-    def test_it_raises_no_alert_even_for_an_only_instance(self):
-        self.assertEqual(self.verdict(requests=fails("billing", range(10, 30)), alerts=[Alert(20, {"state": "found"})] * 2,
-                                      statuses=says("host1", overview("billing", "OnPurpose"), range(10, 30))), [(FALSE_ALARM, 1)] * 2)
+    def test_the_last_acknowledged_write_is_read(self):
+        self.assertEqual(self.verdict("new"), [])
+        self.assertEqual(self.verdict("old"), [(rules.LOST_WRITE, 1)])
+        self.assertEqual(self.verdict(None), [(rules.LOST_WRITE, 1)])
 
-    def test_a_service_that_drains_loses_no_request(self):
-        self.assertEqual(self.verdict(requests=fails("web", [7]) + fails("web", [8, 40], way="nginx")), [(LOST_REQUEST, 3)])
+    def test_a_copy_may_be_late_for_a_moment(self):
+        self.assertEqual(self.verdict("old", at=12), [])
 
-    def test_one_that_does_not_drain_may_lose_requests_but_not_all_instances(self):
-        self.assertEqual(self.verdict(requests=fails("shop", [7])), [])
-        self.assertEqual(self.verdict(requests=fails("shop", [7], error=NO_ADDRESS)), [(LOST_REQUEST, 1)])
+    def test_a_write_that_failed_or_ran_at_the_same_time_may_win(self):
+        self.assertEqual(self.verdict("failed", Write(self.KEY, "failed", 5)), [])
+        self.assertEqual(self.verdict("rival", Write(self.KEY, "rival", 9, 10.5, True)), [])
 
-    def test_amid_a_fault_only_the_time_of_the_work_counts(self):
-        self.assertEqual(verdict(fault=Span(10, 50), work=Span(20, 30), requests=fails("web", [10, 25, 45])), [(LOST_REQUEST, 1)])
+    def test_a_restore_takes_back_only_earlier_writes(self):
+        self.assertEqual(self.verdict("old", Write(self.KEY, ANY, 20, 21)), [])
+        self.assertEqual(self.verdict("old", Write(self.KEY, ANY, 5, 6)), [(rules.LOST_WRITE, 1)])
+
+    def test_a_result_must_be_the_truth(self):
+        self.assertEqual(verdict(comparisons=[Comparison(1, "web", ["a"], ["a"]), Comparison(2, "web", [], ["a"])]), [(rules.UNTRUE, 1)])
+
+
+class OnlyOne(unittest.TestCase):
+    def test_a_lock_has_one_owner_at_a_time(self):
+        first = Ownership(1, 5, "a", "host1")
+        self.assertEqual(verdict(ownerships=[first, Ownership(5, 9, "a", "host2"), Ownership(2, 3, "b", "host2")]), [])
+        self.assertEqual(verdict(ownerships=[Ownership(4, 9, "a", "host2"), first]), [(rules.TWO_OWNERS, 1)])
+
+    def test_two_primaries_are_reported(self):
+        for shown, expected in ((overview("db"), []), (overview(), [(rules.TWO_PRIMARIES, 1)])):
+            self.assertEqual(verdict(faults=[Fault("role", 0)], statuses=says("host1", shown, SECONDS, two_primaries=frozenset({"db"}))), expected)
 
 
 if __name__ == "__main__":

@@ -1,26 +1,55 @@
 """Provokes faults and does planned work on the hosts of outage_hosts.py, in an order that a seed decides."""
 
 import contextlib
-import math
+import dataclasses
 import random
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 
 import machines
+from guarantees import Settings
 from installed_hosts import InstalledHost
-from outage_hosts import CLIENTS, KINDS, PAUSE, SERVICES, TIMEOUT, Site
-from outage_judge import Span, Step, Violation, explains, failures, judge
+from outage_hosts import CLIENTS, PAUSE, SERVICES, SEVERAL, TIMEOUT, YOUNG, Site
+from outage_judge import Fault, History, Request, Violation, explains, failures, judge
 from roster import PATIENCE
 from ten_hosts import kill, on_each, unplugged
 
 STUCK = "step that did not end well"
 SERVERS = (1, 2, 3)
-# How many seconds the checks need, with a margin.
-AT_ONCE = 5  # systemd tells the agent, or a check that runs every second
-SLOWLY = 14  # the agent looks at its host every ten seconds, and runs the checks of a unit as often
-SESSION = 18  # the session timeout, which a new leader starts again
-FULL_DISK = 33
+SETTINGS = Settings(check=3, wait=1.2, patience=PATIENCE)
+DRAIN_TIME = 3  # seconds, before a unit stops
+UNIT_INTERVAL = 10  # of the checks in a unit's section
+
+
+@dataclasses.dataclass
+class Step:
+    """A fault, planned work, or both, and all that was seen until the next step."""
+
+    name: str
+    history: History
+    fault: Fault | None = None
+    delay: float = 0  # until the fault has its effect
+    work: Fault | None = None  # only its times count
+    cut_off: frozenset[str] = frozenset()  # hosts without a network or an agent, which cannot know of services
+
+    @property
+    def needs(self) -> float:
+        """How long `status` may take to tell of the fault, or of its end."""
+        return self.delay + self.history.settings.time(self.fault.event if self.fault else "planned", "status")
+
+    def explain(self, request: Request) -> Request:
+        """Adds what the script knows of the cause. All services with several instances drain before they stop."""
+        request = request._replace(also_told_by=frozenset([request.host] * (request.way == "balancer")), can_alert=len(self.cut_off) < 2,
+                                   sections=("Wrong", *["OnPurpose"] * (self.fault is None), *["Notices"] * (request.service in YOUNG)))
+        if self.work and self.work.begun <= request.begun <= self.work.ended and request.service in SEVERAL:
+            return request._replace(event="planned", since=self.work.begun, has_instance=True)
+        if self.fault is None:
+            return request._replace(event="planned")
+        has_instance = request.service in SEVERAL and len(self.cut_off) < 2
+        if request.begun > self.fault.ended:
+            return request._replace(event="returned", since=self.fault.ended, has_instance=has_instance)
+        return request._replace(event=self.fault.event, since=self.fault.begun + self.delay, has_instance=has_instance)
 
 
 class Script:
@@ -28,17 +57,17 @@ class Script:
 
     def __init__(self, site: Site, seed: int, hasty: bool = False) -> None:
         self.site, self.random, self.hasty = site, random.Random(seed), hasty
-        self.step = Step("", 0, 0)
+        self.step = Step("", History(SETTINGS))
         self.troubles: list[str] = []
 
     def shuffled(self, kinds: Sequence[str]) -> list[str]:
         return self.random.sample(kinds, len(kinds))
 
     def play(self, kind: str) -> tuple[Step, list[Violation]]:
-        self.step = step = Step(kind.replace("_", " "), time.monotonic(), AT_ONCE * PATIENCE)
+        self.step = step = Step(kind.replace("_", " "), History(SETTINGS, time.monotonic()))
         self.troubles = []
         if kind in WORK:
-            step.work = Span(step.begun, math.inf)
+            step.work = Fault("planned", step.history.begun)
         try:
             getattr(self, kind)()
         except (AssertionError, subprocess.SubprocessError) as error:
@@ -47,13 +76,15 @@ class Script:
         if not self.wait(lambda: self.site.is_calm(ended) and self.site.is_whole(), step.needs + 30 * PATIENCE):
             self.troubles.append(f"not all is well afterwards: {self.site.hosts[1].roster('status', fails=None).stdout}")
         self.collect()
-        return step, judge(step, KINDS) + [Violation(STUCK, 1, trouble) for trouble in self.troubles]
+        return step, judge(step.history) + [Violation(STUCK, 1, trouble) for trouble in self.troubles]
 
     def collect(self) -> None:
-        step, site = self.step, self.site
-        step.requests = [request for request in site.requests if request.begun >= step.begun]
-        step.statuses = [status for status in site.statuses if status.at >= step.begun]
-        step.alerts = [alert for alert in site.alerts if alert.at >= step.begun]
+        step, history, site = self.step, self.step.history, self.site
+        history.faults = [dataclasses.replace(step.fault, ended=step.fault.ended + step.delay)] if step.fault else []
+        history.requests = [step.explain(request) if request.error else request for request in site.requests
+                            if request.begun >= history.begun and request.host not in step.cut_off]
+        history.statuses = [status._replace(is_cut_off=status.host in step.cut_off) for status in site.statuses if status.at >= history.begun]
+        history.alerts = [alert for alert in site.alerts if alert.at >= history.begun]
 
     @staticmethod
     def wait(condition: Callable[[], bool], seconds: float) -> bool:
@@ -79,14 +110,15 @@ class Script:
     # --- Faults -------------------------------------------------------------------------------------------------------
 
     @contextlib.contextmanager
-    def fault(self, needs: float, *cut_off: InstalledHost) -> Iterator[None]:
-        """The block provokes a fault, holds it, and heals it."""
-        self.step.needs, self.step.cut_off = needs * PATIENCE, frozenset(host.name for host in cut_off)
-        self.step.fault = Span(time.monotonic(), math.inf)
+    def fault(self, event: str, *cut_off: InstalledHost, delay: float = 0, check: float = SETTINGS.check) -> Iterator[None]:
+        """The block provokes a fault, holds it, and heals it. `event` is a row of the table in docs/guarantees.md."""
+        step = self.step
+        step.fault, step.delay, step.cut_off = Fault(event, time.monotonic()), delay * PATIENCE, frozenset(host.name for host in cut_off)
+        step.history.settings = SETTINGS._replace(check=check)
         try:
             yield
         finally:
-            self.step.fault = self.step.fault._replace(ended=time.monotonic())
+            step.fault.ended = time.monotonic()
 
     def hold(self) -> None:
         """Waits so long that the judge finds an outage which stays green."""
@@ -96,22 +128,22 @@ class Script:
     def is_told(self) -> bool:
         """Whether all hosts tell of a problem, and of each service that has just failed."""
         self.collect()
-        step, recently = self.step, time.monotonic() - 1
-        statuses = [status for status in step.statuses if status.at >= recently]
-        return (len({status.host for status in statuses}) == len(self.site.hosts) and recently > step.begun
+        history, recently = self.step.history, time.monotonic() - 1
+        statuses = [status for status in history.statuses if status.at >= recently]
+        return (len({status.host for status in statuses}) == len(self.site.hosts) and recently > history.begun
                 and not any(status.overview and status.overview["Well"] and not status.overview.get("Notices") for status in statuses)
-                and all(explains(status, failed, step, KINDS) for failed in failures(step) if failed.ended >= recently for status in statuses))
+                and all(explains(status, failed) for failed in failures(history) if failed.ended >= recently for status in statuses))
 
     def unit_killed(self) -> None:
         name, host = self.instance("web", "shop", "billing")  # systemd does not restart these.
-        with self.fault(AT_ONCE if name != "shop" else SLOWLY):
+        with self.fault("ended" if name != "shop" else "ill", check=UNIT_INTERVAL):
             host.run("sh", "-c", f"kill -KILL $(cat /run/{name}.pid)")
             self.hold()
             host.run("systemctl", "restart", name)
 
     def unit_failing(self) -> None:
         name, host = self.instance("api", "db")  # systemd restarts these again and again.
-        with self.fault(SLOWLY):
+        with self.fault("ill", check=UNIT_INTERVAL):
             host.run("touch", f"/run/{name}.broken")
             kill(host, name)
             self.hold()
@@ -120,41 +152,41 @@ class Script:
     def bad_release(self) -> None:
         """It looks like a planned restart, but the program ends at once."""
         name, host = self.instance("web", "api", "db", "billing")
-        with self.fault(AT_ONCE + 3):  # with the drain
+        with self.fault("ended", delay=DRAIN_TIME):
             host.run("sh", "-ec", f"touch /run/{name}.broken; systemctl restart {name}")
             self.hold()
             host.run("sh", "-ec", f"rm /run/{name}.broken; systemctl restart {name}")
 
     def stopped_by_mistake(self) -> None:
         host, unit = self.host(SERVICES["db"].hosts), self.service("db", "roster")
-        with self.fault(AT_ONCE + 3, *([host] if unit == "roster" else [])):
+        with self.fault("ended", *([host] if unit == "roster" else []), delay=DRAIN_TIME):
             host.run("systemctl", "stop", unit)
             self.hold()
             host.run("systemctl", "start", unit)
 
     def process_hung(self) -> None:
         name, host = self.instance("web", "api", "db")
-        with self.fault(SLOWLY + 10 if name == "api" else AT_ONCE + 2):  # with the check's timeout
+        with self.fault("ill", check=2 * UNIT_INTERVAL if name == "api" else SETTINGS.check):
             kill(host, name, "STOP")
             self.hold()
             kill(host, name, "CONT")
 
     def unit_on_loopback(self) -> None:
         name, host = self.instance("web", "api", "db", "billing")
-        with self.fault(SLOWLY):
+        with self.fault("setup"):
             host.run("sh", "-ec", f"touch /run/{name}.loopback; systemctl restart {name}")
             self.hold()
             host.run("sh", "-ec", f"rm /run/{name}.loopback; systemctl restart {name}")
 
     def nginx_dead(self) -> None:
         host = self.host(CLIENTS)
-        with self.fault(SLOWLY):
+        with self.fault("setup"):
             host.run("systemctl", "kill", "--signal=KILL", "nginx")
             self.hold()
             host.run("systemctl", "restart", "nginx")
 
-    def lose(self, hosts: list[InstalledHost], by_network: bool, needs: float = SESSION) -> None:
-        with self.fault(needs, *hosts), contextlib.ExitStack() as healing:
+    def lose(self, hosts: list[InstalledHost], by_network: bool, delay: float = 0) -> None:
+        with self.fault("lost", *hosts, delay=delay), contextlib.ExitStack() as healing:
             for host in hosts:
                 if by_network:
                     healing.enter_context(unplugged(host))
@@ -175,7 +207,7 @@ class Script:
     def majority_lost(self) -> None:
         hosts, by_network = [self.host([number]) for number in self.random.sample(SERVERS, 2)], self.random.random() < 0.5
         self.step.name += " unplugged" if by_network else " killed"
-        self.lose(hosts, by_network, SESSION + 5)
+        self.lose(hosts, by_network, delay=5)
 
     def address_changed(self) -> None:
         def move(address: str) -> None:
@@ -183,13 +215,13 @@ class Script:
             host.address = address
 
         host = self.host([4, 5])  # A server needs a person for this.
-        with self.fault(SESSION + 5, host):
+        with self.fault("lost", host, delay=5):
             move(f"{machines.NETWORK}.{int(host.address.rpartition('.')[2]) + 10}")
             self.hold()
 
     def disk_full(self) -> None:
         host = self.host()
-        with self.fault(FULL_DISK):
+        with self.fault("host"):
             host.run("sh", "-c", "mount -o remount,size=$(($(df --output=used / | tail -1) + 8192))k /; cat /dev/zero >/filler; test -s /filler")
             self.hold()
             host.run("sh", "-ec", "rm /filler; mount -o remount,size=50% /")
@@ -197,14 +229,14 @@ class Script:
     def job_amid_failures(self) -> None:
         """Two of three instances cannot start. A rolling restart must spare the third, so it fails."""
         broken = [self.host([number]) for number in self.random.sample(SERVICES["web"].hosts, 2)]
-        with self.fault(SLOWLY):
+        with self.fault("ill", check=UNIT_INTERVAL):
             on_each(broken, lambda host: host.run("sh", "-ec", "touch /run/web.broken; systemctl kill --signal=KILL web"))
-            self.wait(lambda: False, AT_ONCE)  # Clients and balancers forget them.
+            self.wait(lambda: False, 5)  # Clients and balancers forget them.
             begun = time.monotonic()
             said = self.site.hosts[1].roster("jobs", "run", "restart", "unit=web", "--on", "service=web", "--batch", "1", "--wait", "0s").stdout
             self.wait(lambda: False, 12)
             self.site.hosts[1].roster("jobs", "cancel", next(word for word in said.split() if word.isdigit()), fails=None)
-            self.step.work = Span(begun, time.monotonic())
+            self.step.work = Fault("planned", begun, time.monotonic())
             on_each(broken, lambda host: host.run("sh", "-ec", "rm /run/web.broken; systemctl restart web"))
 
     # --- Planned work -------------------------------------------------------------------------------------------------

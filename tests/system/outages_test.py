@@ -23,7 +23,7 @@ class Outages(unittest.TestCase):
             script = Script(site, SEED, hasty=True)
             for kind in script.shuffled(STEPS):
                 step, violations = script.play(kind)
-                print(f"{time.monotonic() - step.begun:6.1f} s  {step.name}", flush=True)
+                print(f"{time.monotonic() - step.history.begun:6.1f} s  {step.name}", flush=True)
                 self.assertEqual(violations, [], step.name)
 
 
