@@ -16,7 +16,7 @@ install(DIRECTORY docs examples packaging/monitoring DESTINATION ${CMAKE_INSTALL
   PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 # The manual links to these.
 install(DIRECTORY packaging/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/packaging)
-foreach(folder agent coord dns http modules modules/consul_move modules/containers modules/fleet modules/kubernetes modules/page packaging/nss tests tests/bench tests/released)
+foreach(folder agent coord dns http modules modules/consul_move modules/containers modules/fleet modules/kubernetes modules/page packaging/nss tests tests/bench tests/released tests/simulation)
   install(FILES ${folder}/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
 endforeach()
 

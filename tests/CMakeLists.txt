@@ -76,5 +76,8 @@ if(NOT fleet IN_LIST ROSTER_WITHOUT)
 endif()
 
 add_subdirectory(system)
+if(NOT ROSTER_WITHOUT AND NOT ROSTER_PORTABLE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
+  add_subdirectory(simulation)  # It needs all modules, replaces functions of shared libraries, and runs one thread at a time.
+endif()
 add_subdirectory(bench EXCLUDE_FROM_ALL)
 add_subdirectory(fuzz EXCLUDE_FROM_ALL)

@@ -1,0 +1,372 @@
+"""The work of operators. Now and then two of them give the same command at once, or one presses Ctrl-C."""
+
+import asyncio
+import contextlib
+import json
+import shutil
+from collections.abc import Sequence
+
+import fleet
+import truth
+from faults import has_no_drain, host_fault, list_site_names, members, programs
+from outage_judge import ANY, COPY_TIME, Reading, Write
+from simulator import Result
+from steps import Impossible, Turn, step
+from world import Host, Instance, Site
+
+COMMANDS = ("drain", "undrain", "expect", "kv", "register", "deregister", "jobs run", "files push", "invite", "join", "members revoke", "snapshot save",
+            "snapshot restore", "sites invite", "sites join", "sites remove", "sites failover", "authority replace")
+MANNERS = {"once": 4, "twice at once": 1, "interrupted": 1}  # with their weights
+
+
+async def order(turn: Turn, host: Host, *args: str) -> Result:
+    """Of two commands at once, it returns the result of one that has succeeded."""
+    manner = turn.chance.choices(list(MANNERS), list(MANNERS.values()))[0]
+    command, = (command for command in COMMANDS if " ".join(args).startswith(command))
+    turn.world.reached.add(f"command {command} {manner}")
+    if manner == "twice at once":
+        return min(await asyncio.gather(host.roster(*args), host.roster(*args)))
+    return await host.roster(*args, interrupt_after=10 ** turn.chance.uniform(-4, 0.3) if manner == "interrupted" else None)
+
+
+async def write(turn: Turn, host: Host, keys: Sequence[tuple[str, str]], value: object, *args: str) -> Result:
+    """Runs a command that sets these keys of read_key(). If it succeeds, some host soon shows whether that is true."""
+    world = turn.world
+    writes = [Write((host.site.name, *key), value, world.now) for key in keys]
+    world.history.writes += writes
+    result = await order(turn, host, *args)
+    for each in writes if result.code == 0 else []:
+        each.ended, each.is_acknowledged = world.now, True
+        reader = turn.choose(host.site.hosts)
+        world.simulator.loop.call_later(COPY_TIME + 0.1, lambda key=each.key, reader=reader: world.simulator.spawn(read_key(reader, key)))
+    return result
+
+
+async def read_key(host: Host, key: tuple[str, ...]) -> None:
+    (_, kind, name), world = key, host.world
+    path = {"kv": f"/v1/kv/{name}?raw&stale", "expect": "/v1/roster/expected", "drain": f"/v1/health/service/{name.partition('-')[0]}?stale",
+            "link": "/v1/roster/sites", "rule": "/v1/roster/sites"}[kind]
+    if not truth.is_settled(host):
+        return
+    asked = world.now
+    status, body = await host.ask("GET", path) or (0, b"")
+    if status not in (200, 404) or not truth.is_settled(host):
+        return
+    if kind == "kv":
+        values = [body.decode() if status == 200 else None]
+    elif kind == "expect":
+        values = [next((row["Expected"] for row in json.loads(body) if row["Service"] == name), None)]
+    elif kind == "drain":  # It shows only while the instance is registered.
+        values = [any("drain" in check["CheckID"] or "maintenance" in check["CheckID"] for check in entry["Checks"])
+                  for entry in json.loads(body) if entry["Service"]["ID"] == name]
+    elif kind == "link":
+        values = [any(site["Name"] == name for site in json.loads(body)["Sites"])]
+    else:
+        values = [any(rule["Service"] == name for rule in json.loads(body)["Rules"])]
+    world.history.readings += [Reading(asked, host.name, key, value, world.facts()) for value in values]
+
+
+def console(turn: Turn) -> Host:
+    return turn.choose([host for host in turn.site.servers if host.is_member])
+
+
+# --- Keys and numbers -------------------------------------------------------------------------------------------------------------
+
+
+@step()
+async def keys(turn: Turn) -> None:
+    turn.tell("somebody writes keys")
+    for number in range(turn.chance.randint(1, 8)):
+        host, key = turn.choose(members(turn)), turn.choose(("a", "b", "c"))
+        value = turn.choose([None, *[f"{turn.step.number}.{number}"] * 3])
+        await write(turn, host, [("kv", key)], value, "kv", *(("put", key, value) if value else ("delete", key)))
+        await asyncio.sleep(turn.chance.uniform(0, 4))
+
+
+@step()
+async def expect(turn: Turn) -> None:
+    service = turn.choose([instance for instance in programs(turn) if not instance.is_taken]).service
+    number = turn.chance.randint(1, sum(instance.service == service for instance in programs(turn)))
+    turn.tell(f"somebody expects {number} of {service}")
+    await write(turn, console(turn), [("expect", service)], number, "expect", service, str(number))
+
+
+# --- Planned work -----------------------------------------------------------------------------------------------------------------
+
+
+async def work_drained(turn: Turn, instances: list[Instance], host: Host, *what: str) -> None:
+    """Stops the instances if the drain succeeds without a warning. Otherwise the operator takes it back."""
+    world, drains = turn.world, [("drain", instance.id) for instance in instances]
+    for instance in instances:
+        instance.change(is_drained=None)
+    result = await write(turn, host, drains, True, "drain", *what)
+    if result.code == 0 and "warning" not in result.err:
+        for instance in instances:
+            instance.change(is_drained=True, state="ended", stopped_on_purpose=world.now if len(instances) == 1 or instance.check == "http" else None)
+        await turn.hold()
+        for instance in instances:
+            instance.change(state="serving")
+    await asyncio.sleep(world.plan.settings.check + 2)
+    for instance in instances:
+        instance.change(is_drained=None, stopped_on_purpose=None)
+    await fleet.persist(lambda: write(turn, host, drains, False, "undrain", *what))
+    for instance in instances:
+        instance.change(is_drained=False)
+
+
+@step()
+async def drain(turn: Turn) -> None:
+    with turn.take([instance for instance in programs(turn) if instance.host.is_member and not instance.source]) as instance:
+        turn.tell(f"somebody works on {instance.id}")
+        await work_drained(turn, [instance], turn.choose([instance.host, console(turn)]), instance.id)
+
+
+@step()
+async def drain_host(turn: Turn) -> None:
+    hosts = [host for host in members(turn) if host.instances and not any(each.is_taken or each.source or not each.is_registered for each in host.instances)]
+    with turn.take(hosts) as host:
+        turn.tell(f"somebody works on {host.name}")
+        instances = host.instances
+        for instance in instances:
+            instance.is_taken = True
+        await work_drained(turn, instances, host, "--all")
+        for instance in instances:
+            instance.is_taken = False
+
+
+@step()
+async def restart_agent(turn: Turn) -> None:
+    """Only the core has a problem meanwhile."""
+    with turn.take(members(turn)) as host, turn.world.fault("returned", {"core", *list_site_names(turn.world)}):
+        turn.tell(f"somebody restarts the agent of {host.name}")
+        await host.stop_agent(leaves=False)
+        host.start_agent()
+        turn.world.touch([host])
+
+
+@step()
+async def job(turn: Turn) -> None:
+    service, world = turn.choose(("web", "api")), turn.world
+    turn.tell(f"somebody restarts {service} on one host after the other")
+    before = {instance: instance.restarts for instance in programs(turn) if instance.service == service and truth.is_settled(instance.host)}
+    begun, batch = world.now, turn.choose(("1", "2", "50%"))
+    with world.fault("returned", set()) as fault:
+        result = await order(turn, console(turn), "jobs", "run", "restart", f"service={service}", "--on", f"service={service}", "--batch", batch,
+                             "--wait", "2m")
+        if result.code:  # A job that stops halfway is reported for an hour.
+            fault.names.add("job")
+    instances = [instance for instance in programs(turn) if instance.service == service]
+    if result.code == 0 and all(instance.state == "ended" and instance.changed < begun - 2 and instance in before for instance in instances):
+        world.compare(f"the job for {service}", "it has succeeded", "no instance serves")
+    for instance, restarts in before.items():
+        if result.code == 0 and instance.host.changed < begun and instance.host.site.core_changed < begun and instance.is_registered:
+            world.compare(f"the job's command on {instance.host.name}", "it has run", "it has run" if instance.restarts > restarts else "it has not run")
+
+
+@step()
+async def push(turn: Turn) -> None:
+    host, world, text = console(turn), turn.world, f"version {turn.step.number}"
+    turn.tell("somebody pushes a file to web")
+    (host.folder / f"{turn.step.number}").mkdir()
+    (host.folder / f"{turn.step.number}/web.conf").write_text(text)
+    begun = world.now
+    result = await order(turn, host, "files", "push", "web", str(host.folder / f"{turn.step.number}/web.conf"), "--batch", "1", "--wait", "2m")
+    is_alone = not turn.has_company()
+    for instance in programs(turn):
+        if result.code == 0 and is_alone and instance.service == "web" and truth.find_recovery(instance.host) < begun and truth.has_core(instance.host):
+            file = instance.host.folder / "web.conf"
+            world.compare(f"the file on {instance.host.name}", text, file.read_text() if file.exists() else "missing")
+
+
+@step()
+async def register(turn: Turn) -> None:
+    """A further instance, which may be the first of its service. At the end it is deregistered, and runs on."""
+    service, world = turn.choose(("api", "new")), turn.world
+    with turn.take([host for host in members(turn) if all(instance.service != service for instance in host.instances)]) as host:
+        is_first = not any(instance.service == service and instance.host.site is turn.site for instance in world.instances)
+        instance = Instance(host, service, fleet.PORTS[service], "tcp")
+        turn.tell(f"somebody adds {instance.id}")
+        instance.change(is_registered=None, is_taken=True)
+        await fleet.persist(lambda: order(turn, host, *fleet.registration(instance)))
+    instance.change(is_registered=True, is_taken=False)
+    if is_first:
+        fleet.start_clients(turn.site, service)
+    await turn.hold()
+    if instance.is_taken or host.is_taken or any(write.key[1:] == ("expect", service) for write in world.history.writes):
+        return
+    instance.is_taken = True
+    with turn.take([host]):
+        await deregister(turn, instance)
+
+
+async def deregister(turn: Turn, instance: Instance) -> None:
+    instance.change(is_registered=None)
+    turn.world.note("an instance was deregistered", turn.site, True)
+    await fleet.remove(lambda: order(turn, instance.host, "deregister", instance.id))
+    instance.change(is_registered=False)
+
+
+@step()
+async def retire(turn: Turn) -> None:
+    """A service is removed on purpose, and at the end comes back. That must end its number 0, so that its next loss is noticed."""
+    world, key = turn.world, ("expect", "api")
+    instances = [instance for instance in programs(turn) if instance.service == "api"]
+    if not instances or any(each.is_taken or each.is_drained is not False or each.host.is_taken or not truth.is_settled(each.host) for each in instances):
+        raise Impossible
+    turn.tell("somebody retires api")
+    with contextlib.ExitStack() as stack, world.fault("returned", {"api"}):
+        for instance in instances:
+            stack.enter_context(turn.take([instance]))
+            stack.enter_context(turn.take([instance.host]))
+        world.history.writes.append(Write((turn.site.name, *key), ANY, world.now))
+        await fleet.persist(lambda: order(turn, console(turn), "expect", "api", "0"))
+        for instance in instances:
+            await deregister(turn, instance)
+        await turn.hold()
+        for instance in instances:
+            instance.change(is_registered=None)
+            await fleet.persist(lambda: order(turn, instance.host, *fleet.registration(instance)))
+            instance.change(is_registered=True)
+    await asyncio.sleep(10)
+    rows = await instances[0].host.read("/v1/roster/expected")
+    if rows is not None and all(truth.find_recovery(each.host) < turn.begun for each in instances) and not turn.has_company():
+        world.compare("the services with the number 0", [row["Service"] for row in rows if row["Expected"] == 0], [])
+
+
+# --- The cluster ------------------------------------------------------------------------------------------------------------------
+
+
+@step()
+async def join(turn: Turn) -> None:
+    site, world = turn.site, turn.world
+    host = Host(world, site, f"{site.name}{len(site.hosts) + 1}")
+    site.hosts.append(host)
+    turn.tell(f"{host.name} joins")
+    Instance(host, "web", fleet.PORTS["web"], "http").apply()
+    with host_fault(world, [host]):
+        fleet.write_settings(host)
+        host.start_agent()
+        await fleet.join(host, lambda *args: order(turn, *args))
+
+
+@step()
+async def revoke(turn: Turn) -> None:
+    """The host runs on. At the end it joins again."""
+    world = turn.world
+    with turn.take([host for host in members(turn) if host not in turn.site.servers and has_no_drain(host)]) as host, host_fault(world, [host]):
+        turn.tell(f"somebody removes {host.name}")
+        host.is_member = False
+        host.is_revoked = await fleet.remove(lambda: order(turn, fleet.find_console(turn.site), "members", "revoke", host.name))
+        await turn.hold()
+        host.is_revoked = False
+        if world.has("invited") and (await host.roster("join", host.token)).code == 0:  # Somebody tries its old token first.
+            world.compare(f"roster join on {host.name}", "it is a member", "it is a member" if await fleet.is_in_cluster(host) else "it is revoked")
+        await fleet.join_again(host)
+
+
+@step()
+async def new_authority(turn: Turn) -> None:
+    """The servers restart one after the other."""
+    with turn.world.fault("returned", {"core", *list_site_names(turn.world)}):
+        turn.tell("somebody replaces the certificate authority")
+        turn.world.note("two new authorities", turn.site, sum(kind == "new_authority" for kind, _ in turn.world.steps) > 1)
+        await order(turn, console(turn), "authority", "replace")
+        await asyncio.sleep(30)
+
+
+@step()
+async def restore(turn: Turn) -> None:
+    """Saves a backup, and at the end goes back to it as the manual says."""
+    site, world, first = turn.site, turn.world, console(turn)
+    backup = str(first.folder / f"backup{turn.step.number}")
+    turn.tell("somebody saves a backup")
+    saved, known = world.now, members(turn)
+    if (await order(turn, first, "snapshot", "save", backup)).code:
+        return
+    await asyncio.sleep(turn.step.lasts or 60)
+    # A backup would take a revocation or a new authority back.
+    younger = [host for host in site.hosts if host not in known + site.servers]
+    if any(host.is_taken or not host.is_member for host in site.servers + younger) or any(
+            kind in ("revoke", "disk_lost", "new_authority") and time.ended > saved for kind, time in world.steps):
+        return
+    turn.tell(f"somebody restores the backup on {first.name}")
+    site.restored.append((world.now, world.now + 60))
+    world.history.writes += [Write(write.key, ANY, world.now, world.now + 60) for write in world.history.writes
+                             if write.key[0] == site.name and write.key[1] != "drain"]
+    with host_fault(world, site.servers + younger):
+        for host in site.servers + younger:
+            host.is_taken, host.is_member = True, host is first
+        await asyncio.gather(*(host.stop_agent(leaves=True) for host in site.servers))
+        await fleet.persist(lambda: order(turn, first, "snapshot", "restore", backup, "--force", "--config", str(first.folder / "roster.toml")))
+        for host in site.servers:
+            if host is not first:
+                shutil.rmtree(host.folder / "data/coord")
+            host.start_agent()
+        await asyncio.gather(*(fleet.persist(lambda host=host: host.roster("ready", "--synced", "--wait", "30s")) for host in site.servers))
+        for host in site.servers:
+            host.is_member = True
+        world.touch(site.servers)
+        await asyncio.gather(*map(fleet.join_again, younger))
+        for host in site.servers + younger:
+            host.is_taken = False
+    changed_since = {write.key[1:] for write in world.history.writes if write.key[0] == site.name}
+    for instance in programs(turn):
+        if instance.is_drained is False and any(write.key[1:] == ("drain", instance.id) and write.ended > saved for write in world.history.writes):
+            instance.change(is_drained=None)
+    site.rules.update({name: None for kind, name in changed_since if kind == "rule"})
+    site.links.update({other: None for other in site.links if ("link", other.name) in changed_since})
+    site.is_drained = None if any(kind == "drain_site" for kind, _ in world.steps) else False
+
+
+# --- Sites ------------------------------------------------------------------------------------------------------------------------
+
+
+@step("sites")
+async def failover(turn: Turn) -> None:
+    site, service = turn.site, turn.choose(("web", "api", "solo"))
+    if site.rules.get(service, False) is None:
+        raise Impossible
+    is_set = not site.rules.get(service)
+    turn.tell(f"somebody {'sets' if is_set else 'removes'} the rule for {service} in {site.name}")
+    site.rules[service] = None
+    result = await write(turn, console(turn), [("rule", service)], is_set, "sites", "failover", service, *["--unset"] * (not is_set))
+    site.rules[service], site.links_changed = is_set if result.code == 0 else None, turn.world.now
+
+
+async def unlink(turn: Turn, site: Site, other: Site) -> None:
+    await fleet.remove(lambda: write(turn, fleet.find_console(site), [("link", other.name)], False, "sites", "remove", other.name))
+
+
+@step("sites")
+async def relink(turn: Turn) -> None:
+    """Ends a link in both sites, and at the end links them again."""
+    site, world = turn.site, turn.world
+    other = turn.choose([other for other, is_linked in site.links.items() if is_linked and other.links[site]])
+    turn.tell(f"somebody unlinks {site.name} and {other.name}")
+    site.links[other] = other.links[site] = None
+    with world.fault("site", list_site_names(world)):
+        await unlink(turn, site, other)
+        await unlink(turn, other, site)
+        await turn.hold()
+        world.history.writes.append(Write((site.name, "link", other.name), True, world.now))
+        while True:
+            invited = await order(turn, fleet.find_console(site), "sites", "invite")
+            if not invited.code and not (await write(turn, fleet.find_console(other), [("link", site.name)], True, "sites", "join", invited.out.strip())).code:
+                break
+            await asyncio.sleep(3)
+    site.links[other] = other.links[site] = True
+    site.links_changed = world.now
+
+
+@step("sites")
+async def drain_site(turn: Turn) -> None:
+    site = turn.site
+    if site.is_drained is not False:
+        raise Impossible
+    turn.tell(f"somebody drains {site.name}")
+    site.is_drained = None
+    if (await order(turn, console(turn), "drain", "--site")).code == 0:
+        site.is_drained = True
+        await turn.hold()
+    await fleet.persist(lambda: order(turn, fleet.find_console(site), "undrain", "--site"))
+    site.is_drained, site.links_changed = False, turn.world.now

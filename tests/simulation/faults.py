@@ -1,0 +1,421 @@
+"""The faults of programs, hosts, networks and outside servers."""
+
+import asyncio
+import contextlib
+import shutil
+import signal
+from collections.abc import Iterator, Sequence
+
+import fleet
+from outside import Consul, Source
+from steps import Turn, step
+from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, World
+
+
+def list_site_names(world: World) -> set[str]:
+    """A problem with a link names a site, or the server that reports it."""
+    return {name for site in world.sites if site.links for name in [site.name, *(server.node for server in site.servers)]}
+
+
+def list_affected(hosts: Sequence[Host]) -> set[str]:
+    """Returns what a true report may name while these hosts are in trouble."""
+    names = {host.node for host in hosts} | {instance.service for host in hosts for instance in host.instances}
+    for host in hosts:
+        if host in host.site.servers:
+            names |= {"core", *list_site_names(host.world)}
+        for source in host.site.sources:
+            if host in source.followers or any(instance.source is source for instance in host.instances):
+                names |= source.names
+    return names
+
+
+@contextlib.contextmanager
+def host_fault(world: World, hosts: Sequence[Host], event: str = "returned") -> Iterator[None]:
+    """The block changes these hosts at once, and heals them at its end."""
+    world.simulator.loop.call_soon(world.touch, hosts, False)
+    with world.fault(event, list_affected(hosts)):
+        yield
+    world.touch(hosts)
+
+
+def has_no_drain(host: Host) -> bool:
+    """Revoking a host ends its drains."""
+    return all(instance.is_drained is False for instance in host.instances)
+
+
+def members(turn: Turn) -> list[Host]:
+    return [host for host in turn.site.hosts if host.is_member]
+
+
+# --- Programs ---------------------------------------------------------------------------------------------------------------------
+
+
+def programs(turn: Turn) -> list[Instance]:
+    return [instance for instance in turn.world.instances if instance.host.site is turn.site and instance.is_registered and not instance.is_copy]
+
+
+async def change_program(turn: Turn, state: str, how: str) -> None:
+    with turn.take(programs(turn)) as instance, turn.world.fault("returned", {instance.service} | (instance.source.names if instance.source else set())):
+        turn.tell(f"{instance.id} {how}")
+        instance.change(state=state)
+        await turn.hold()
+        instance.change(state="serving")
+
+
+@step()
+async def program_ends(turn: Turn) -> None:
+    await change_program(turn, "ended", "ends")
+
+
+@step()
+async def program_hangs(turn: Turn) -> None:
+    await change_program(turn, "hung", "hangs")
+
+
+@step()
+async def program_fails(turn: Turn) -> None:
+    await change_program(turn, "failing", "answers with errors")
+
+
+@step()
+async def program_flaps(turn: Turn) -> None:
+    async def flap() -> None:
+        state = turn.choose(("ended", "failing"))
+        while True:
+            instance.change(state=state)
+            await asyncio.sleep(turn.chance.uniform(1, 4))
+            instance.change(state="serving")
+            await asyncio.sleep(turn.chance.uniform(2, 6))
+
+    with turn.take(programs(turn)) as instance, turn.world.fault("returned", {instance.service} | (instance.source.names if instance.source else set())):
+        turn.tell(f"{instance.id} flaps")
+        flapping = turn.world.simulator.spawn(flap())
+        await turn.hold()
+        flapping.cancel()
+        instance.change(state="serving")
+
+
+@step()
+async def bad_release(turn: Turn) -> None:
+    """All instances of a service fail together."""
+    service, state = turn.choose(("web", "api")), turn.choose(("ended", "failing"))
+    instances = [instance for instance in programs(turn) if instance.service == service and not instance.is_taken]
+    with contextlib.ExitStack() as stack, turn.world.fault("returned", {service}):
+        turn.tell(f"a release of {service} is broken")
+        for instance in instances:
+            stack.enter_context(turn.take([instance])).change(state=state)
+        await turn.hold()
+        for instance in instances:
+            instance.change(state="serving")
+
+
+@step("primary")
+async def role_changes(turn: Turn) -> None:
+    """A replica is promoted. The former primary learns of that at once, or only at the end."""
+    databases = [instance for instance in programs(turn) if instance.check == "role"]
+    promoted = turn.choose([instance for instance in databases if not instance.is_primary])
+    with turn.world.fault("returned", {promoted.service}):
+        turn.tell(f"{promoted.id} is promoted")
+        promoted.change(is_primary=True)
+        if turn.chance.random() < 0.5:
+            await turn.hold()
+        for instance in databases:
+            instance.change(is_primary=instance is promoted)
+
+
+# --- Hosts ------------------------------------------------------------------------------------------------------------------------
+
+
+@step()
+async def power_loss(turn: Turn) -> None:
+    with turn.take(members(turn)) as host, host_fault(turn.world, [host]):
+        turn.tell(f"{host.name} loses power")
+        host.power_off()
+        await turn.hold()
+        host.power_on()
+
+
+@step()
+async def quick_reboot(turn: Turn) -> None:
+    with turn.take(members(turn)) as host, host_fault(turn.world, [host]):
+        turn.tell(f"{host.name} reboots")
+        host.power_off()
+        await asyncio.sleep(turn.chance.uniform(1, 6))
+        host.power_on()
+
+
+@step()
+async def many_lose_power(turn: Turn) -> None:
+    """A rack, or the whole site."""
+    free = [host for host in members(turn) if not host.is_taken]
+    hosts = turn.chance.sample(free, turn.choose([len(free), len(free) // 2 + 1])) if len(free) > 1 else turn.choose([])
+    with contextlib.ExitStack() as stack, host_fault(turn.world, hosts):
+        turn.tell(f"{' '.join(host.name for host in hosts)} lose power")
+        for host in hosts:
+            stack.enter_context(turn.take([host])).power_off()
+        await turn.hold()
+        for host in hosts:
+            host.power_on()
+
+
+@step()
+async def freeze(turn: Turn) -> None:
+    with turn.take(members(turn)) as host, host_fault(turn.world, [host]):
+        turn.tell(f"{host.name} is frozen")
+        host.is_frozen = True
+        host.apply()
+        await turn.hold()
+        host.is_frozen = False
+        host.apply()
+
+
+@step()
+async def agent_killed(turn: Turn) -> None:
+    with turn.take(members(turn)) as host, host_fault(turn.world, [host]):
+        turn.tell(f"the agent of {host.name} is killed")
+        host.kill_agent()
+        await turn.hold()
+        host.start_agent()
+
+
+@step()
+async def agent_paused(turn: Turn) -> None:
+    with turn.take(members(turn)) as host, host_fault(turn.world, [host]):
+        turn.tell(f"the agent of {host.name} gets SIGSTOP")
+        host.is_paused = True
+        host.agent.send(signal.SIGSTOP)
+        await turn.hold()
+        host.is_paused = False
+        host.agent.send(signal.SIGCONT)
+
+
+@step()
+async def agent_stopped(turn: Turn) -> None:
+    with turn.take(members(turn)) as host, host_fault(turn.world, [host]):
+        turn.tell(f"somebody stops the agent of {host.name}")
+        await host.stop_agent(leaves=True)
+        await turn.hold()
+        host.start_agent()
+
+
+@step()
+async def disk_full(turn: Turn) -> None:
+    with turn.take(members(turn)) as host, host_fault(turn.world, [host], "host"):
+        host.free_bytes = turn.choose((0, 24 << 20))
+        turn.world.note("a disk was full", host, True)
+        turn.tell(f"the disk of {host.name} has {host.free_bytes >> 20} MiB left")
+        host.apply()
+        await turn.hold()
+        host.free_bytes = DISK
+        host.apply()
+
+
+@step()
+async def disk_lost(turn: Turn) -> None:
+    """The host comes back empty, and is treated as the manual says."""
+    site, world = turn.site, turn.world
+    may_lose_server = len(site.servers) > 1 and all(server.is_member for server in site.servers)
+    hosts = [host for host in members(turn) if may_lose_server or host not in site.servers]
+    with turn.take([host for host in hosts if has_no_drain(host)]) as host, host_fault(world, [host]):
+        turn.tell(f"{host.name} loses its disk")
+        host.power_off()
+        host.is_member = False
+        await turn.hold()
+        shutil.rmtree(host.folder / "data")
+        (host.folder / "token").unlink(missing_ok=True)
+        host.power_on()
+        if world.has("invited") and host in site.servers:
+            await fleet.remove(lambda: fleet.find_console(site).roster("servers", "remove", host.name, "--yes"))
+        if world.has("invited") or host not in site.servers:
+            await fleet.remove(lambda: fleet.find_console(site).roster("members", "revoke", host.name))
+        await fleet.join(host)
+        for instance in host.instances:
+            if instance.check == "tcp" and not instance.source and instance.is_registered:
+                await fleet.persist(lambda: fleet.register(instance))
+
+
+@step()
+async def clone(turn: Turn) -> None:
+    """A copy of a running host starts at another address."""
+    original, world = turn.choose(members(turn)), turn.world
+    copy = Host(world, turn.site, f"copy{turn.step.number}")
+    turn.tell(f"{copy.name} is a clone of {original.name}")
+    copy.node = original.node
+    shutil.copytree(original.folder, copy.folder, dirs_exist_ok=True, symlinks=True, ignore=shutil.ignore_patterns("*.sock"))
+    (copy.folder / "roster.toml").write_text((original.folder / "roster.toml").read_text().replace(f"{original.folder}/", f"{copy.folder}/"))
+    for instance in original.instances:
+        if instance.is_registered and not instance.source:
+            Instance(copy, instance.service, instance.port, instance.check).is_copy = True
+    with world.fault("returned", list_affected([original])):
+        copy.power_on()
+        world.note("a clone runs", copy, original not in turn.site.servers)  # That of a server refuses to start.
+        await turn.hold()
+        world.note("a clone runs", copy, False)
+        copy.power_off()
+        world.touch([original, copy])
+
+
+@step()
+async def clock_steps(turn: Turn) -> None:
+    """If all clocks step together, no host is wrong."""
+    world = turn.world
+    hosts = turn.choose([[turn.choose(members(turn))]] * 3 + [turn.site.hosts])
+    seconds = turn.choose((-3600, -90, -5, 5, 90, 3600))
+    is_fault = len(hosts) < len(turn.site.hosts)
+    with world.fault("host", {host.node for host in (turn.site.hosts if hosts[0] in turn.site.servers else hosts) if is_fault}):
+        turn.tell(f"the clock of {' '.join(host.name for host in hosts)} steps by {seconds} s")
+        for change in (seconds, -seconds):
+            for host in hosts:
+                host.clock_error += change
+                host.apply()
+            if change == seconds:
+                await turn.hold()
+
+
+@step()
+async def new_address(turn: Turn) -> None:
+    """By the manual, a server can follow only if it is not alone, and if another one has not moved."""
+    site, world = turn.site, turn.world
+    may_move_server = len(site.servers) > 1 and world.has("invited") and not any(kind == "new_address" for kind, _ in world.steps[:-1])
+    with turn.take([host for host in members(turn) if may_move_server or host not in site.servers]) as host, host_fault(world, [host]):
+        host.address = next(site.addresses)
+        turn.tell(f"{host.name} gets the address {host.address}")
+        world.by_address.update({(host.address, instance.port): instance for instance in host.instances})
+        host.apply()
+        await asyncio.sleep(10)
+
+
+# --- Networks ---------------------------------------------------------------------------------------------------------------------
+
+
+def names_of(hosts: Sequence[Host]) -> list[str]:
+    return [host.name for host in hosts]
+
+
+def both_ways(one: Sequence[Host], other: Sequence[Host], **how: float) -> list[Rule]:
+    return [Rule(names_of(one), names_of(other), **how), Rule(names_of(other), names_of(one), **how)]
+
+
+async def hold_rules(turn: Turn, rules: list[Rule]) -> None:
+    world = turn.world
+    world.set_rules(world.rules + rules)
+    await turn.hold()
+    world.set_rules([rule for rule in world.rules if rule not in rules])
+
+
+async def disturb(turn: Turn, rules: list[Rule], hosts: Sequence[Host]) -> None:
+    """Any host may be reported, because each reports those that it cannot reach."""
+    with host_fault(turn.world, hosts), turn.world.fault("site", None):
+        await hold_rules(turn, rules)
+
+
+def choose_pair(turn: Turn) -> tuple[Host, Host]:
+    one = turn.choose(turn.site.hosts)
+    return one, turn.choose([host for host in turn.site.hosts if host is not one])
+
+
+@step()
+async def partition(turn: Turn) -> None:
+    choose_pair(turn)
+    hosts = turn.chance.sample(turn.site.hosts, turn.chance.randint(1, len(turn.site.hosts) // 2))
+    turn.tell(f"{' '.join(names_of(hosts))} are cut off from all others")
+    await disturb(turn, both_ways(hosts, [host for host in turn.world.hosts if host not in hosts]), hosts)
+
+
+@step()
+async def link_cut(turn: Turn) -> None:
+    one, other = choose_pair(turn)
+    turn.tell(f"the link between {one.name} and {other.name} is cut")
+    await disturb(turn, both_ways([one], [other]), [one, other])
+
+
+@step()
+async def one_direction(turn: Turn) -> None:
+    one, other = choose_pair(turn)
+    others = turn.choose([[other], [host for host in turn.world.hosts if host is not one]])
+    senders, receivers = turn.choose([([one], others), (others, [one])])
+    turn.tell(f"packets from {' '.join(names_of(senders))} to {' '.join(names_of(receivers))} are dropped")
+    await disturb(turn, [Rule(names_of(senders), names_of(receivers))], [one, *others[:len(others) == 1]])
+
+
+@step()
+async def packet_loss(turn: Turn) -> None:
+    host, share = turn.choose(turn.site.hosts), turn.choose((0.05, 0.3))
+    turn.tell(f"{host.name} loses {share:.0%} of its packets")
+    await disturb(turn, both_ways([host], turn.world.hosts, share=share), [host])
+
+
+@step()
+async def resets(turn: Turn) -> None:
+    """A firewall or a NAT resets some of a host's connections."""
+    host = turn.choose(turn.site.hosts)
+    turn.tell(f"connections of {host.name} are reset now and then")
+    await disturb(turn, both_ways([host], turn.world.hosts, share=0.1, resets=True), [host])
+
+
+@step()
+async def port_blocked(turn: Turn) -> None:
+    instance, world, does_reset = turn.choose(programs(turn)), turn.world, turn.choose((False, True))
+    clients = turn.choose([world.hosts, [turn.choose(turn.site.client_hosts)]])
+    turn.tell(f"a firewall {'resets' if does_reset else 'drops'} connections from {' '.join(names_of(clients))} to {instance.id}")
+    with world.fault("unreachable", {instance.service, *(host.node for host in clients)}):
+        instance.changed = world.now
+        await hold_rules(turn, [Rule(names_of(clients), [instance.host.name], resets=does_reset, is_firewall=True, ports=[instance.port])])
+        instance.changed = world.now
+
+
+@step()
+async def few_ports_open(turn: Turn) -> None:
+    """A new firewall in front of a host, or of a site, lets only some ports through."""
+    world = turn.world
+    hosts = turn.choose([[turn.choose(turn.site.hosts)], *[turn.site.hosts] * (len(world.sites) > 1)])
+    ports = turn.chance.sample([CORE_PORT, PEER_PORT, *fleet.PORTS.values()], turn.chance.randint(1, 4))
+    turn.tell(f"a firewall in front of {' '.join(names_of(hosts))} opens only the ports {ports}")
+    await disturb(turn, [Rule(names_of([host for host in world.hosts if host not in hosts]), names_of(hosts), is_firewall=True, open_ports=ports)], hosts)
+
+
+@step("sites")
+async def wan_cut(turn: Turn) -> None:
+    """Of one server, or of the whole site."""
+    world = turn.world
+    hosts = turn.choose([[turn.choose(turn.site.servers)], turn.site.hosts])
+    turn.tell(f"{' '.join(names_of(hosts))} lose the WAN")
+    with world.fault("site", None):
+        turn.site.links_changed = world.now
+        await hold_rules(turn, both_ways(hosts, [host for host in world.hosts if host.site is not turn.site]))
+        turn.site.links_changed = world.now
+
+
+# --- Container engines, Kubernetes and Consul -------------------------------------------------------------------------------------
+
+
+async def change_source(turn: Turn, state: str, kind: type = Source) -> None:
+    world = turn.world
+    source = turn.choose([source for site in world.sites for source in site.sources if not source.state and isinstance(source, kind)])
+    with world.fault("source", source.names | {host.node for host in source.followers}):
+        turn.tell(f"{source.name} is {state}")
+        source.set_state(state)
+        await turn.hold()
+        source.set_state("")
+        for instance in source.instances:
+            instance.changed = world.now
+
+
+@step("containers", "kubernetes", "consul")
+async def source_away(turn: Turn) -> None:
+    await change_source(turn, turn.choose(("stopped", "silent")))
+
+
+@step("containers", "kubernetes", "consul")
+async def source_late(turn: Turn) -> None:
+    await change_source(turn, "late")
+
+
+@step("containers", "kubernetes", "consul")
+async def source_empty(turn: Turn) -> None:
+    await change_source(turn, "empty")
+
+
+@step("consul")
+async def consul_refuses(turn: Turn) -> None:
+    await change_source(turn, "refusing", Consul)

@@ -1,0 +1,56 @@
+"""Turns a seed into the plan of a history: its hosts, its features, and its steps."""
+
+import random
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from guarantees import Settings
+
+# fleet.py sets each feature up.
+FEATURES = ("virtual", "connections", "balancer", "kept", "primary", "expect", "alerts", "asked", "invited", "locks", "containers", "kubernetes",
+            "consul", "failover")
+
+
+class Step(NamedTuple):
+    number: int
+    at: float  # after the fleet is ready
+    kind: str
+    lasts: float | None  # None: it never heals
+    seed: int  # chooses its hosts, so that it does the same if other steps are dropped
+
+
+class Plan(NamedTuple):
+    seed: int
+    sites: tuple[tuple[int, int], ...]  # the number of hosts, and how many of them are servers
+    features: frozenset[str]
+    settings: Settings
+    steps: tuple[Step, ...]
+
+    def describe(self) -> str:
+        sites = ", ".join(f"{hosts} hosts with {servers} servers" for hosts, servers in self.sites)
+        return f"seed {self.seed}: {sites}; features: {' '.join(sorted(self.features)) or 'none'}; session timeout {self.settings.session:g} s"
+
+
+def choose_part(chance: random.Random, things: Sequence[str], share: float) -> list[str]:
+    return [thing for thing in things if chance.random() < share]
+
+
+def make_plan(seed: int, needs: dict[str, set[str]]) -> Plan:
+    """`needs` has the kinds of steps. Each needs one of its features, or "sites", unless its set is empty."""
+    chance = random.Random(seed)
+    count = chance.choices((1, 2, 3), (12, 6, 1))[0]
+    # Many small fleets find more than a few large ones.
+    largest = chance.choices((5, 10, 50 // count), (70, 27, 3))[0]
+    sizes = [chance.randint(1 if largest == 5 else largest // 2, largest) for _ in range(count)]
+    sites = tuple((size, chance.choice([servers for servers in (1, 3, 3, 3, 3, 5) if servers <= size])) for size in sizes)
+    features = frozenset(choose_part(chance, FEATURES, chance.uniform(0.2, 0.8))) - ({"failover"} if count == 1 else set())
+    present = features | ({"sites"} if count > 1 else set())
+    possible = [kind for kind, needed in needs.items() if not needed or needed & present]
+    kinds = chance.sample(possible, chance.randint(2, 8))
+    steps, at = [], 0.0
+    for number in range(1, chance.randint(4, 12) + 1):
+        at += chance.choice((chance.uniform(0, 1), chance.uniform(1, 10), chance.uniform(10, 35)))
+        lasts = chance.choices((chance.uniform(0.1, 3), chance.uniform(3, 20), chance.uniform(20, 80), None), (2, 2, 5, 1))[0]
+        steps.append(Step(number, round(at, 2), chance.choice(kinds), lasts and round(lasts, 2), chance.getrandbits(32)))
+    settings = Settings(check=chance.choice((2, 4)), session=chance.choice((10, 10, 6)), ttl=chance.choice((1, 1, 3)), wait=1.2, alerts_after=10)
+    return Plan(seed, sites, features, settings, tuple(steps))

@@ -1,0 +1,112 @@
+"""Plays seeds on all processors, and shortens the history of one that fails."""
+
+import collections
+import concurrent.futures
+import ctypes
+import dataclasses
+import multiprocessing
+import os
+import signal
+import time
+import traceback
+from collections.abc import Callable, Iterable, Iterator
+
+from history import CRASH, Outcome, play
+from known import find_known
+from outage_judge import Violation
+from plan import Plan, make_plan
+from steps import NEEDS
+
+PR_SET_PDEATHSIG = 1
+
+
+def plan_seed(seed: int) -> Plan:
+    return make_plan(seed, NEEDS)
+
+
+def list_new(outcome: Outcome) -> list[Violation]:
+    return [violation for violation in outcome.violations if not find_known(violation)]
+
+
+def keep_steps(plan: Plan, numbers: Iterable[int]) -> Plan:
+    kept = set(numbers)
+    return plan._replace(steps=tuple(step for step in plan.steps if step.number in kept))
+
+
+def shrink(plan: Plan, fails: Callable[[Plan], bool]) -> Plan:
+    """Drops steps, the last ones first, until the plan needs all that are left to fail."""
+    while True:
+        before = plan
+        for dropped in reversed(before.steps):
+            shorter = keep_steps(plan, (step.number for step in plan.steps if step is not dropped))
+            plan = shorter if fails(shorter) else plan
+        if plan is before:
+            return plan
+
+
+def tell_failure(plan: Plan, outcome: Outcome, program: str) -> str:
+    """Returns the shortest story with a new violation of the same kind, and the command that repeats it."""
+    first, outcomes = list_new(outcome)[0], {plan: outcome}
+
+    def fails(shorter: Plan) -> bool:
+        if shorter not in outcomes:
+            outcomes[shorter] = try_play(shorter, program, until=first.at + 20 if first.at else None)
+        return any(violation.kind == first.kind for violation in list_new(outcomes[shorter]))
+
+    begun = keep_steps(plan, (step.number for step in plan.steps if step.at < first.at))
+    short = shrink(begun if fails(begun) else plan, fails)
+    steps = ",".join(str(step.number) for step in short.steps) or "none"
+    return "\n".join([plan.describe(), *outcomes[short].story, f"To repeat it: tests/simulate --seed {plan.seed} --steps {steps} --trace"])
+
+
+def try_play(plan: Plan, program: str, log_level: str = "critical", until: float | None = None) -> Outcome:
+    try:
+        return play(plan, program, log_level, until)
+    except Exception:  # It is a fault of the simulation itself, which must not end a long run.
+        violation = Violation(CRASH, 1, traceback.format_exc())
+        return Outcome([violation], set(), [violation.evidence], "", 0, 0, "")
+
+
+def take_processor(free: "multiprocessing.SimpleQueue[int]") -> None:
+    """A simulator and its driver take turns, so they share one processor. A worker ends with its parent."""
+    os.sched_setaffinity(0, {free.get()})
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+
+
+def search(seeds: Iterable[int], program: str, seconds: float = float("inf")) -> Iterator[tuple[int, Outcome]]:
+    """Yields the outcomes as they come. It begins no further seed after the time."""
+    deadline, workers, left = time.monotonic() + max(seconds, 1), len(os.sched_getaffinity(0)), iter(seeds)
+    free = multiprocessing.SimpleQueue()
+    for processor in os.sched_getaffinity(0):
+        free.put(processor)
+    with concurrent.futures.ProcessPoolExecutor(workers, initializer=take_processor, initargs=[free]) as pool:
+        running: dict[concurrent.futures.Future[Outcome], int] = {}
+        while True:
+            while len(running) < workers and time.monotonic() < deadline and (seed := next(left, None)) is not None:
+                running[pool.submit(try_play, plan_seed(seed), program)] = seed
+            if not running:
+                return
+            for future in concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done:
+                yield running.pop(future), future.result()
+
+
+@dataclasses.dataclass
+class Totals:
+    seeds: int = 0
+    host_days: float = 0
+    reached: set[str] = dataclasses.field(default_factory=set)
+    failed: list[int] = dataclasses.field(default_factory=list)
+    known: dict[str, list[int]] = dataclasses.field(default_factory=lambda: collections.defaultdict(list))  # the seeds that have met each fault
+
+    def add(self, seed: int, outcome: Outcome) -> None:
+        self.seeds += 1
+        self.host_days += outcome.hosts * outcome.seconds / 86400
+        self.reached |= outcome.reached
+        self.failed += [seed] if list_new(outcome) else []
+        for text in set(map(find_known, outcome.violations)) - {""}:
+            self.known[text].append(seed)
+
+    def describe(self) -> str:
+        lines = [f"known, in {len(seeds)} seeds from {min(seeds)} on: {text}" for text, seeds in sorted(self.known.items())]
+        failed = f"{len(self.failed)} failed: {' '.join(map(str, sorted(self.failed)))}" if self.failed else "none failed"
+        return "\n".join([*lines, f"{self.seeds} seeds with {self.host_days:.1f} simulated host-days; {failed}"])

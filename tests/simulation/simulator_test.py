@@ -1,0 +1,138 @@
+#!/usr/bin/python3
+"""The simulator repeats itself, notices an agent that breaks its promise, and tells that in few steps. Faults that it has found stay mended."""
+
+import os
+import pathlib
+import subprocess
+import unittest
+from unittest import mock
+
+import cases
+import fleet
+import goals
+import outage_judge
+from guarantees import Settings
+from history import CRASH, play
+from plan import FEATURES, Plan, Step
+from search import list_new, plan_seed, shrink, tell_failure
+from steps import KINDS
+
+PROGRAM = os.environ["FLEET_SIMULATOR"]
+SIMULATE = pathlib.Path(__file__).resolve().parents[1] / "simulate"
+
+
+def make(*steps, sites=((2, 1),), features=(), seed=1):
+    """Each step is its kind, when it begins, how long it lasts, and its seed."""
+    return Plan(seed, sites, frozenset(features), Settings(check=2, wait=1.2, alerts_after=10),
+                tuple(Step(number, at, kind, lasts, own) for number, (kind, at, lasts, own) in enumerate(steps, 1)))
+
+
+def only(module, is_wanted):
+    """Steps of this module choose only such instances."""
+    return mock.patch(f"{module}.programs", lambda turn: list(filter(is_wanted, turn.world.instances)))
+
+
+def always(manner):
+    return mock.patch("commands.MANNERS", {manner: 1})
+
+
+class Plans(unittest.TestCase):
+    def test_seeds_choose_all_sizes_features_and_steps(self):
+        plans = [plan_seed(seed) for seed in range(3000)]
+        sizes = {sum(hosts for hosts, _ in plan.sites) for plan in plans}
+
+        self.assertEqual((min(sizes), max(sizes)), (1, 50))
+        self.assertEqual({len(plan.sites) for plan in plans}, {1, 2, 3})
+        self.assertEqual({feature for plan in plans for feature in plan.features}, set(FEATURES))
+        self.assertEqual({step.kind for plan in plans for step in plan.steps}, set(KINDS))
+        self.assertIn(None, {step.lasts for plan in plans for step in plan.steps})
+
+    def test_shrinking_keeps_only_the_steps_that_are_needed(self):
+        plan = make(*[("keys", at, 1, 0) for at in range(9)])
+
+        short = shrink(plan, lambda shorter: {3, 7} <= {step.number for step in shorter.steps})
+
+        self.assertEqual([step.number for step in short.steps], [3, 7])
+
+    def test_only_problems_of_the_manual_are_excused_from_the_goals(self):
+        self.assertLess(set(" ".join(goals.OUT_OF_REACH.values()).split()), set(goals.list_problems()))
+        self.assertLessEqual({"problem hung", "problem site_lost", "problem disk_full"}, goals.list_goals())
+
+
+class Histories(unittest.TestCase):
+    def test_a_seed_repeats_every_turn_of_every_thread(self):
+        plan = make(("power_loss", 1, 15, 1), ("drain", 5, 5, 2), ("packet_loss", 8, 20, 3), sites=((4, 3),), features=["virtual", "locks"])
+
+        one, again, other = play(plan, PROGRAM, until=70), play(plan, PROGRAM, "info", until=70), play(plan._replace(seed=2), PROGRAM, until=70)
+
+        self.assertEqual((one.checksum, one.story), (again.checksum, again.story))
+        self.assertNotEqual(one.checksum, other.checksum)
+        self.assertLessEqual({"step power_loss", "step drain", "step packet_loss", "a lock was taken"}, one.reached)
+
+    @only("faults", lambda instance: instance.service == "web")
+    def test_agents_that_check_too_seldom_are_caught_and_the_story_has_only_the_cause(self):
+        plan = make(("keys", 1, 1, 0), ("program_fails", 3, 40, 0), ("expect", 4, 1, 0))
+        declare = fleet.declare
+        with mock.patch("fleet.declare", lambda instance: declare(instance).replace('interval = "1s"', 'interval = "5m"')):
+            outcome = play(plan, PROGRAM)
+            story = tell_failure(plan, outcome, PROGRAM)
+
+        self.assertLessEqual({outage_judge.LONG_OUTAGE, outage_judge.GREEN_OUTAGE}, {violation.kind for violation in list_new(outcome)})
+        self.assertIn("--seed 1 --steps 2 ", story)
+        self.assertEqual(play(plan, PROGRAM).violations, [])
+
+    def test_a_simulator_that_ends_is_a_violation(self):
+        self.assertEqual([violation.kind for violation in play(make(), "/bin/false").violations], [CRASH])
+
+
+class Mended(unittest.TestCase):
+    def assert_holds(self, plan, *reached):
+        outcome = play(plan, PROGRAM)
+        self.assertEqual(outcome.violations, [], "\n".join(outcome.story))
+        self.assertLessEqual(set(reached), outcome.reached)
+
+    def test_a_host_that_imports_instances_can_join(self):
+        self.assert_holds(make(features=["invited", "kubernetes", "consul"]))
+
+    @always("once")
+    def test_agents_follow_a_second_restore(self):
+        plan = make(("restore", 1, 60, 0), ("restore", 17, 63, 0), ("join", 20, 1, 0), features=["primary"], seed=3)
+        self.assert_holds(plan, "command snapshot restore once")
+
+    @always("once")
+    @only("commands", lambda instance: instance.is_primary)
+    def test_the_only_primary_is_not_drained_without_a_warning(self):
+        self.assert_holds(make(("drain", 1, 10, 0), features=["primary"]), "command drain once")
+
+    @always("once")
+    def test_servers_that_replace_the_authority_together_lock_no_host_out(self):
+        self.assert_holds(make(*(("new_authority", 1 + own / 10, 1, own) for own in range(4)), sites=((4, 3),)), "command authority replace once")
+
+    @always("once")
+    def test_a_host_that_is_away_outlasts_two_replacements_of_the_authority(self):
+        with mock.patch("faults.members", lambda turn: turn.site.hosts[1:]):
+            self.assert_holds(make(("power_loss", 1, 30, 0), ("new_authority", 2, 1, 0), ("new_authority", 15, 1, 0)), "step power_loss")
+
+    def test_a_connection_to_a_lost_site_is_closed(self):
+        self.assert_holds(make(("wan_cut", 30, 70, 0), sites=((1, 1), (1, 1)), features=["failover", "connections"]), "step wan_cut")
+
+
+class Command(unittest.TestCase):
+    def simulate(self, *arguments):
+        return subprocess.run([SIMULATE, "--program", PROGRAM, *arguments], capture_output=True, text=True, check=False)
+
+    def test_it_prints_one_history(self):
+        done = self.simulate("--seed", "1", "--steps", "none", "--trace")
+
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertIn(play(plan_seed(1)._replace(steps=()), PROGRAM).checksum, done.stdout)
+
+    def test_it_refuses_wrong_arguments(self):
+        for arguments in (["--seed", "-1"], ["--seed", "x"], ["--seed", "1", "--steps", "99"], ["--trace"], ["--minutes", "0"], ["--minutes", "nan"],
+                          ["--seed", "1", "--minutes", "1"], ["asan"], ["--program", "/nowhere"]):
+            with self.subTest(arguments):
+                self.assertEqual(self.simulate(*arguments).returncode, 2)
+
+
+if __name__ == "__main__":
+    cases.main()

@@ -1,0 +1,225 @@
+"""Draws conclusions from the state of the world: who reaches whom, which instances a client may expect, and why a request has failed."""
+
+import itertools
+import math
+
+from outage_judge import Fault, Request
+from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
+
+
+def blocks(rule: Rule, client: Host, server: Host, port: int) -> bool:
+    if (rule.ports and port not in rule.ports) or port in rule.open_ports or client is server:
+        return False
+    return ((client.name in rule.sources and server.name in rule.targets)
+            or (not rule.is_firewall and server.name in rule.sources and client.name in rule.targets))
+
+
+def reaches(client: Host, server: Host, port: int) -> bool:
+    return client.is_up and server.is_up and not any(rule.share == 1 and blocks(rule, client, server, port) for rule in client.world.rules)
+
+
+def loses_packets(host: Host) -> bool:
+    return any(rule.share < 1 and host.name in rule.sources + rule.targets for rule in host.world.rules)
+
+
+def find_majority(site: Site) -> list[Host]:
+    """Returns the servers that are in a working majority."""
+    working = [host for host in site.servers if host.has_agent and host.free_bytes == DISK]
+    groups = itertools.combinations(working, len(site.servers) // 2 + 1)
+    linked = [group for group in groups if all(reaches(one, other, PEER_PORT) for one, other in itertools.permutations(group, 2))]
+    return [host for host in working if any(host in group for group in linked)]
+
+
+def has_core(host: Host) -> bool:
+    majority = find_majority(host.site)
+    if host in host.site.servers:
+        return host in majority
+    return host.has_agent and any(reaches(host, server, CORE_PORT) for server in majority)
+
+
+def is_cut_off(host: Host) -> bool:
+    """Whether its agent has certainly lost its session. A host that has only some links may still have the core."""
+    majority = find_majority(host.site)
+    port = PEER_PORT if host in host.site.servers else CORE_PORT
+    return not host.has_agent or bool(majority) and not any(reaches(host, server, port) or reaches(server, host, port) for server in majority)
+
+
+def note_cores(world: World) -> None:
+    """While a site has no majority, anything may be reported."""
+    for site in world.sites:
+        world.note("a server is full", site, len(site.hosts) > len(site.servers) > 1 and any(server.free_bytes < DISK for server in site.servers))
+        world.note("servers apart", site, not all(reaches(one, other, PEER_PORT) for one, other in itertools.permutations(find_majority(site), 2)))
+        if not find_majority(site) and site.without_core is None:
+            site.without_core = Fault("returned", world.now)
+            world.history.faults.append(site.without_core)
+        elif find_majority(site) and site.without_core:
+            site.without_core.ended, site.without_core = world.now, None
+
+
+def find_recovery(*hosts: Host) -> float:
+    """Returns when these hosts, and their cores, have had their time to recover from what has last happened to them."""
+    world = hosts[0].world
+    is_shaky = any(loses_packets(each) for host in hosts for each in [host, *host.site.servers])
+    changed = world.now if is_shaky else max(max(host.changed, host.site.core_changed) for host in hosts)
+    return changed + world.plan.settings.time("returned", "virtual")
+
+
+def is_settled(host: Host) -> bool:
+    return host.world.now > find_recovery(host) and has_core(host)
+
+
+def are_connected(one: Site, other: Site) -> bool:
+    return any(reaches(a, b, CORE_PORT) and reaches(b, a, CORE_PORT) for a in find_majority(one) for b in find_majority(other))
+
+
+def publishers(instance: Instance) -> list[Host]:
+    """Returns the hosts whose agents write this instance into the tree."""
+    return instance.source.followers if instance.source else [instance.host]
+
+
+def is_published(instance: Instance) -> bool:
+    """Whether a change of the instance reaches the tree."""
+    source = instance.source
+    return any(has_core(host) and (not source or reaches(host, source.host, source.place.get("port", 0))) for host in publishers(instance))
+
+
+def is_expected(instance: Instance, client: Host) -> bool:
+    """Whether Roster can know that the instance lives, and should give it to clients on this host."""
+    site, world = instance.host.site, client.world
+    if not (instance.state == "serving" and instance.is_registered and instance.is_drained is False and instance.host.is_up and not instance.is_copy):
+        return False
+    if instance.check == "role" and not instance.is_primary:
+        return False
+    if site is not client.site and not (client.site.rules.get(instance.service) and client.site.links.get(site) and site.links.get(client.site)
+                                        and site.is_drained is False and are_connected(site, client.site)):
+        return False
+    served = instance.served.get(client, -math.inf)
+    is_known = served > max(instance.changed, instance.host.changed if instance.host.has_left else 0)
+    if instance.source and instance.source.state:
+        return is_known and is_published(instance)
+    if has_core(client) and is_published(instance):
+        return True
+    # Without a core, answers stay. And the only instance of a service is held.
+    is_alone = sum(other.service == instance.service and other.host.site is site for other in world.instances) == 1
+    is_held = is_alone and not instance.source and served > instance.host.changed - 3 > client.changed and has_core(client)
+    stays = site.without_core is not None and served > max(site.without_core.begun - 3, instance.host.changed)
+    return (is_known and (is_held or stays) and site is client.site and reaches(client, instance.host, instance.port)
+            and all(host.is_member and not host.has_left for host in publishers(instance)))
+
+
+def find_defect(instance: Instance, client: Host) -> str:
+    """Returns why a request to this instance fails, as a row of the table of times; empty if it should work."""
+    host = instance.host
+    is_followed = is_published(instance) if instance.source else not is_cut_off(host)
+    if host.site is not client.site and not are_connected(host.site, client.site):
+        return "site" if not any(each.is_up and reaches(client, each, 0) for each in host.site.hosts) else "source"
+    if not reaches(client, host, instance.port):
+        is_gone = is_cut_off(host) if host in host.site.hosts else not host.is_up
+        return "lost" if is_gone else "unreachable" if is_published(instance) else "unchecked"
+    if instance.state == "serving":
+        return "role" if instance.check == "role" and not instance.is_primary else ""
+    if instance.state != "ended" and (instance.check not in ("http", "role") or not is_followed):
+        return "unchecked"
+    if instance.source and (instance.source.state or not is_followed):
+        return "source"
+    if not is_followed:
+        return "lost"
+    if instance.stopped_on_purpose is not None and instance.is_drained:
+        return "planned"
+    return "ended" if instance.state == "ended" else "ill"
+
+
+def is_at_rest(instances: list[Instance], client: Host) -> bool:
+    """Whether all stated times for these instances are over."""
+    world, settings = client.world, client.world.plan.settings
+    hosts = [client, *(host for instance in instances for host in [instance.host, *publishers(instance)])]
+    ends = [find_recovery(*hosts) + settings.time("lost", "dns") - settings.session, *map(find_age, instances)]
+    return has_core(client) and world.now > max(*ends, *(site.links_changed + settings.time("site", "dns") for site in world.sites if site.links))
+
+
+def may_be_answered(instance: Instance | None, address: str, client: Host) -> bool:
+    if instance is None or instance.is_copy:
+        return False
+    if instance.host.site is not client.site and not (are_connected(instance.host.site, client.site) and instance.host.site.links.get(client.site)):
+        return True
+    is_withdrawn = instance.host.address != address or instance.is_drained or instance.is_registered is False or instance.host.is_revoked
+    return not is_withdrawn and find_defect(instance, client) not in ("ended", "ill", "role", "lost")
+
+
+def is_out_on_purpose(instance: Instance) -> bool:
+    is_drained = instance.is_drained is not False or instance.host.site.is_drained is not False
+    return is_drained or instance.stopped_on_purpose is not None or not instance.is_registered or instance.host.has_left
+
+
+def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Request:
+    """Adds the truth to a request that has failed. `peer` is where it went."""
+    world, site = client.world, client.site
+    target = world.by_address.get(peer)
+    concerned = [instance for instance in world.instances if instance.service == request.service and not instance.is_copy
+                 and (instance.host.site is site or site.rules.get(request.service, False) is not False)]
+    living = [instance for instance in concerned if is_expected(instance, client) and reaches(client, instance.host, instance.port)]
+    # A recent change of an instance is an excuse. So is the core's trouble, but not for forgetting an instance.
+    since = max([instance.changed for instance in concerned] + [host.changed for instance in concerned for host in [instance.host, *publishers(instance)]],
+                default=0)
+    hosts = [client, *([] if not target else publishers(target) if target.source else target.host.site.servers)]
+    recovery = find_recovery(*hosts)
+    if not target and any(instance.served.get(client, 0) > instance.changed and instance.host.site is site for instance in living):
+        recovery = client.changed + world.plan.settings.time("returned", "virtual")
+    elif not target and living:
+        recovery = find_recovery(client, *(instance.host for instance in living))
+    if any(instance.host.site is not site for instance in living + ([target] if target else [])):
+        recovery = max(recovery, *(each.links_changed + world.plan.settings.time("site", "virtual") for each in world.sites))
+    event = find_event(request, client, peer, concerned, bool(living))
+    if event in ("unreachable", "source") and target:
+        living = [instance for instance in living if instance.host.site is target.host.site]
+    if target and event != "returned":
+        since = max(target.changed, target.host.changed, target.host.recovered + world.plan.settings.time("returned", "virtual"),
+                    min((find_age(instance) for instance in living), default=since))
+    if event == "unreachable":
+        if target.first_missed.get(client, -1) < max(target.changed, target.host.changed, client.changed, *(each.links_changed for each in world.sites)):
+            target.first_missed[client] = request.ended
+        since = max(since, target.first_missed[client])
+    on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned))
+    is_young = not world.has("expect") and event in ("down", "lost")
+    facts = {"no core"} if not all(map(has_core, [client, *(publishers(target) if target else [])[:1]])) else set()
+    facts |= {"no target"} if not target else {"has target", "other site" if target.host.site is not site else "own site"}
+    facts |= {"may be held"} if any(each.state == "serving" and each.host.is_up and not is_published(each) for each in concerned) else set()
+    facts |= {"has source"} if any(instance.source for instance in concerned) else set()
+    facts |= {"reset"} if target and any(rule.resets and blocks(rule, client, target.host, target.port) for rule in world.rules) else set()
+    facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
+    told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()
+    told_by |= {host.node for instance in concerned if instance.source for host in publishers(instance)}
+    told_by |= {each.name for each in world.sites if any(instance.host.site is each is not site for instance in concerned)}
+    return request._replace(
+        event=event, since=max(since, recovery), has_instance=bool(living) or event == "planned" and not target, also_told_by=frozenset(told_by),
+        sections=("Wrong", *(["OnPurpose"] if on_purpose and event != "agent" else []), *(["Notices"] if is_young else [])),
+        can_alert=world.has("alerts") and world.now > find_recovery(*site.servers) and len(find_majority(site)) == len(site.servers),
+        site=site.name, facts=world.facts() | facts)
+
+
+def find_age(instance: Instance) -> float:
+    """Returns since when Roster must know that the instance lives."""
+    changed = max(instance.changed, instance.host.changed, *(host.changed for host in publishers(instance)))
+    return changed + instance.host.world.plan.settings.time("returned", "virtual")
+
+
+def find_event(request: Request, client: Host, peer: tuple[str, int] | None, concerned: list[Instance], has_instance: bool) -> str:
+    world, target = client.world, client.world.by_address.get(peer)
+    if not client.has_agent:
+        return "agent"
+    if loses_packets(client) or (target and loses_packets(target.host)):
+        return "unchecked"
+    if target and target.source and request.way == "connection" and find_defect(target, client) == "ill":
+        return "unchecked"  # To Kubernetes, a pod that is not ready is not a problem.
+    if target:
+        return "lost" if target.host.address != peer[0] else find_defect(target, client) or "returned"
+    if has_instance:
+        return "returned"
+    # Work that has passed the gate has taken the last instance, although the gate has had time to learn of the others.
+    began = max((instance.stopped_on_purpose or -math.inf for instance in concerned if instance.host.site is client.site), default=-math.inf)
+    others = [instance for instance in concerned if instance.stopped_on_purpose is None and instance.host.site is client.site]
+    is_known = all(find_age(instance) < began for instance in others) and world.plan.settings.time("returned", "virtual") + client.site.core_changed < began
+    is_several = sum(instance.host.site is client.site and bool(instance.is_registered) and instance.host.is_member for instance in concerned) > 1
+    if is_known and is_several:
+        return "planned"
+    return "unchecked" if not any(instance.is_registered for instance in concerned) else "down"
