@@ -71,6 +71,22 @@ std::string_view find_lack(MemberId self,
     return {};
 }
 
+bool others_have_room(MemberId self, const MembershipAnswer& list) {
+    std::size_t voters = 0;
+    std::size_t with_room = 0;
+    bool knows_self = false;
+    for (const auto& server : list.servers) {
+        if (server.leads && server.is_full) return false;
+        if (server.member == number(self)) knows_self = server.behind.has_value();
+        if (server.role != ListedServer::Role::voter) continue;
+        ++voters;
+        // A new leader knows nothing about the disk of a voter that has not answered yet.
+        if (server.member != number(self) && server.connected && server.behind && !server.is_full)
+            ++with_room;
+    }
+    return knows_self && with_room > voters / 2;
+}
+
 MemberLag::MemberLag(Surroundings surroundings) : around_(std::move(surroundings)) {}
 
 bool MemberLag::is_led_standby() const {

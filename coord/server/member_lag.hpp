@@ -1,7 +1,8 @@
 #pragma once
 // Tells a stand-by that it lags behind the other servers, so that it sends its clients away. They
 // cannot find that out themselves: their pings are answered, and all news reaches them late.
-// find_lack() tells any server whether the cluster can count on it.
+// find_lack() tells any server whether the cluster can count on it, and others_have_room() tells a
+// server with a full disk whether its agents are better off elsewhere.
 //
 // Fed by:  Server, at every tick; the leader's list of the servers.
 // Read by: Server.
@@ -29,6 +30,10 @@ std::string_view find_lack(MemberId self,
                            const MembershipAnswer& list,
                            const std::vector<MemberStatus>& members,
                            const MemberPlans& plans);
+
+// Returns whether the leader and a majority of the voters have room on their disks. Returns false if
+// `list` is not the leader's answer to the server `self`.
+bool others_have_room(MemberId self, const MembershipAnswer& list);
 
 class MemberLag {
 public:

@@ -471,6 +471,7 @@ void Server::Parts::tick() {
     member_upkeep.tick(now);
     member_lag.tick(now);
     if (member_lag.is_late()) send_some_away();
+    send_agents_away_if_full(now);
     while (!host.deadlines.empty() && host.deadlines.front().first <= now) {
         const auto connection = host.deadlines.front().second.lock();
         host.deadlines.pop_front();

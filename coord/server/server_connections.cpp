@@ -15,8 +15,10 @@ namespace asio = boost::asio;
 using asio::ip::tcp;
 
 constexpr std::chrono::milliseconds accept_retry{100};
-// By a stand-by that lags, at each half tick. The other servers must not get all clients at once.
+// At each half tick. The other servers must not get all clients at once.
 constexpr std::size_t sent_away_max = 500;
+// An agent that returns to a server with a full disk may have no other one.
+constexpr std::chrono::minutes between_sendings_away{1};
 
 }  // namespace
 
@@ -139,6 +141,34 @@ void Server::Parts::send_some_away() {
         counters.dropped_late.add();
         (*of_other_hosts.begin())->close();
     }
+}
+
+// Only clients with feeds are sent away: these are agents, which resume their sessions elsewhere.
+// Any other client may know only this server.
+void Server::Parts::send_agents_away_if_full(RequestProcessor::Time now) {
+    const auto space = node.disk_space();
+    if (space == DiskSpace::plenty) {
+        leaving = {};
+        return;
+    }
+    for (std::size_t sent = 0; sent < sent_away_max && !leaving.agents.empty(); ++sent) {
+        if (const auto agent = leaving.agents.back().lock()) {
+            counters.dropped_late.add();
+            agent->close();
+        }
+        leaving.agents.pop_back();
+    }
+    if (space <= leaving.space && now - leaving.chosen < between_sendings_away) return;
+    member_orders.ask({}, now, [this, space, now](const MembershipAnswer& list) {
+        if (!running || !others_have_room(node.id(), list)) return;
+        leaving = {space, now, {}};
+        for (auto* const connection : of_other_hosts)
+            if (connection->has_feeds) leaving.agents.emplace_back(connections.at(connection));
+        if (leaving.agents.empty()) return;
+        logger("coord.server")
+            .warn("disk is full, agents are sent to other servers agents={}",
+                  leaving.agents.size());
+    });
 }
 
 }  // namespace coord

@@ -65,6 +65,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     void forget(Connection& connection);
     void check_hosts();
     void send_some_away();
+    void send_agents_away_if_full(RequestProcessor::Time now);
     void tick();
     [[nodiscard]] KeptFormat format_now();
     void keep_format();
@@ -97,6 +98,12 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     std::vector<Listener> listeners;
     LiveFigures::Connections connections;
     std::unordered_set<Connection*> of_other_hosts;  // these can use another server
+    // The agents that this server last chose to send away because of its full disk.
+    struct Leaving {
+        DiskSpace space = DiskSpace::plenty;  // when they were chosen
+        RequestProcessor::Time chosen;
+        std::vector<std::weak_ptr<Connection>> agents;  // those that are still connected
+    } leaving;
     std::unordered_map<std::string, std::size_t> per_account;
     bool running = false;
     bool awake = false;  // end_turn() is already posted

@@ -22,7 +22,7 @@ namespace agent::authority {
 struct ChoosableServer {
     std::string address;
     bool is_standby = false;
-    bool is_well = true;  // the leader reaches it, and it does not lag
+    bool is_well = true;  // the leader reaches it, it does not lag, and its disk has room
 
     bool operator==(const ChoosableServer&) const = default;
 };

@@ -37,7 +37,8 @@ void ServerMover::publish(const bulletins::Bulletins& bulletins) {
     unwell_.clear();
     for (const auto& server : bulletins.core.servers) {
         const auto place = net::parse_host_port(server.address);
-        if (place && (!server.is_connected || server.is_late)) unwell_.insert(place->host);
+        if (place && (!server.is_connected || server.is_late || server.is_full))
+            unwell_.insert(place->host);
     }
     update();
 }

@@ -107,6 +107,30 @@ TEST_F(MemberLagTest, neither_a_voter_nor_a_server_without_a_leader_is_late) {
     EXPECT_FALSE(lag.is_late());
 }
 
+TEST_F(MemberLagTest, others_have_room_if_the_leader_and_a_majority_of_the_voters_have) {
+    const auto has_room_with = [&](const auto& change) {
+        auto changed = list;
+        change(changed.servers);
+        return others_have_room(MemberId{2}, changed);
+    };
+    list.servers[1].is_full = true;
+
+    EXPECT_TRUE(has_room_with([](auto& servers) { servers[3].is_full = true; })) << "a stand-by";
+    EXPECT_FALSE(has_room_with([](auto& servers) { servers[2].is_full = true; }));
+    EXPECT_FALSE(has_room_with([](auto& servers) { servers[2].connected = false; }));
+    EXPECT_FALSE(has_room_with([](auto& servers) { servers[2].behind.reset(); }));
+    EXPECT_FALSE(has_room_with([](auto& servers) { servers[1].behind.reset(); }))
+        << "the list is not the leader's";
+}
+
+TEST_F(MemberLagTest, others_have_no_room_while_the_leader_is_full) {
+    EXPECT_TRUE(others_have_room(MemberId{7}, list));
+
+    list.servers[0].is_full = true;
+
+    EXPECT_FALSE(others_have_room(MemberId{7}, list));
+}
+
 TEST_F(MemberLagTest, a_server_needs_its_leader_and_every_voter_that_the_leader_reaches) {
     std::vector<MemberStatus> members{{{MemberId{1}, "", MemberRole::voter}, true},
                                       {{MemberId{3}, "", MemberRole::voter}, true},

@@ -46,7 +46,7 @@ TEST_F(ServerMoverTest, avoids_stand_bys_that_are_not_well_and_moves_once_one_is
     bulletins.core.servers = {
         {.address = ranked[0] + ":2888", .is_connected = false},
         {.address = ranked[1] + ":2888", .is_connected = true, .is_late = true},
-        {.address = ranked[2] + ":2888", .is_connected = false},
+        {.address = ranked[2] + ":2888", .is_connected = true, .is_full = true},
         {.address = "no address"}};
     mover.publish(bulletins);
     client.start();
