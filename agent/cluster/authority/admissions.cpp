@@ -260,7 +260,10 @@ Admissions::certify(JoinRequest request, std::string key, AdmittedHost listed) {
     auto certificate = issue(tree_.credentials.authority, request.certificate, listed.host, now);
     assert(certificate);
     listed.until_ms = now + in_ms(certificate_lasts);
-    listed.authority = key_of(tree_.credentials.authority.certificate);
+    // The host may fail to save this answer. So it has followed only when it asks again, and says so.
+    const auto authority = key_of(tree_.credentials.authority.certificate);
+    if (request.saved_authority.empty() || request.saved_authority == authority)
+        listed.authority = authority;
     // Another server may have answered in the meantime, with a certificate of the next authority.
     const auto noted =
         co_await tree_.client.set_data(tree_.path("keys/" + key), listed.encode(), listed.version);

@@ -53,7 +53,7 @@ bool is_certifiable(std::string_view node);
 struct AdmittedHost {
     CertifiedHost host;
     std::int64_t until_ms = 0;  // when its certificate expires
-    std::string authority;      // the key that has signed it
+    std::string authority;      // the key of the authority that the host is known to have
     std::string key = {};       // its own: the znode's name
     std::int32_t version = 0;   // of the znode
 

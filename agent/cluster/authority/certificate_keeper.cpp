@@ -98,14 +98,19 @@ bool CertificateKeeper::is_behind() const {
     return !current_.empty() && current_ != key_of(credentials_.authority.certificate);
 }
 
+bool CertificateKeeper::is_awaited() const {
+    return credentials_.role == HostRole::agent && has_former_ && confirmed_ != current_;
+}
+
 coord::Task<void> CertificateKeeper::follow() {
     auto path = current_authority_path(credentials_.authority_name());
     const auto found = co_await around_->client.get_data(std::move(path), true);
     if (!found) co_return;
     const auto current = decode_current_authority(found->data);
     current_ = current.key;
-    if (!is_behind()) {
-        if (current.until_ms == 0 && credentials_.authority.former) forget_former();
+    has_former_ = current.until_ms != 0;
+    if (!is_behind() && !is_awaited()) {
+        if (!has_former_ && credentials_.authority.former) forget_former();
     } else {
         backoff_.reset();
         loop_.wake();
@@ -136,7 +141,9 @@ void CertificateKeeper::forget_former() {
 
 coord::Task<void> CertificateKeeper::work() {
     if (is_behind() && next_ && key_of(next_->certificate) == current_) co_await take_next();
+    const bool was_behind = is_behind();
     if (is_due()) co_await renew();
+    if (was_behind && !is_behind() && is_awaited()) co_await renew();  // This one confirms it.
     if (!is_due() && is_certifiable(node_)) unrenewed_.clear();
     const bool is_changing = credentials_.authority.former.has_value();
     if (is_changing) co_await around_->end_change();
@@ -147,7 +154,7 @@ coord::Task<void> CertificateKeeper::work() {
     // A server signs its own certificate. It checks often, as its clock may have been wrong at the
     // start.
     const bool looks_often = is_lost_ || credentials_.role == HostRole::server;
-    if (!is_changing && !is_behind())
+    if (!is_changing && !is_behind() && !is_awaited())
         co_return loop_.wake_after(looks_often ? looks_often_every : looks_every);
     loop_.wake_after(backoff_.next());
 }
@@ -157,7 +164,8 @@ bool CertificateKeeper::is_due() const {
     const auto age = std::chrono::milliseconds(clock_ms_() - issued_ms(credentials_.certificate));
     const bool is_old = age < certificate_begins || age >= certificate_renewed;
     const bool is_lost = is_lost_ && around_->client.state() != coord::SessionState::connected;
-    return is_old || (credentials_.role == HostRole::agent && (is_behind() || is_lost));
+    return is_old || is_awaited() ||
+           (credentials_.role == HostRole::agent && (is_behind() || is_lost));
 }
 
 coord::Task<void> CertificateKeeper::renew() {
@@ -165,8 +173,9 @@ coord::Task<void> CertificateKeeper::renew() {
     std::string why = "this host knows no server of the cluster";
     for (const auto& host : rank_servers(node_, fleet_of(credentials_))) {
         auto server = net::format(net::HostPort{host, client_tls_port});
-        why = co_await ask(std::move(server));
-        if (why.empty()) co_return;
+        const auto answer = co_await ask(std::move(server));
+        if (answer.refusal.empty()) co_return take(answer);
+        why = answer.refusal;
     }
     unrenewed_.raise(fmt::format(
         "certificate not renewed why=\"{}\" help=\"a host that was off for too long must join "
@@ -174,28 +183,39 @@ coord::Task<void> CertificateKeeper::renew() {
         why));
 }
 
-coord::Task<std::string> CertificateKeeper::ask(std::string server) {
+coord::Task<JoinAnswer> CertificateKeeper::ask(std::string server) {
     JoinRequest request{{}, node_, make_request(credentials_.key)};
     if (!around_->token_file.empty()) {
         const auto token = parse_token(read_credential(around_->token_file).value.value_or(""));
         request.secret = token ? token->secret : "";
         request.is_sidecar = true;
     }
-    auto& authority = credentials_.authority;
-    const auto answer = co_await request_certificate(
-        io_, server, key_of(authority.certificate), std::move(request));
-    if (!answer.refusal.empty()) co_return answer.refusal;
+    const auto saved = key_of(credentials_.authority.certificate);
+    request.saved_authority = saved;
+    auto answer = co_await request_certificate(io_, server, saved, std::move(request));
+    if (!answer.refusal.empty()) co_return answer;
     const auto key = key_of(answer.authority);
     if (key.empty() || !is_key_of(answer.certificate, credentials_.key))
-        co_return server + " has sent a certificate that is not for this host";
-    if (is_behind() && key != current_) co_return server + " does not have the new authority yet";
+        co_return refuse_host(server + " has sent a certificate that is not for this host");
+    if (is_behind() && key != current_)
+        co_return refuse_host(server + " does not have the new authority yet");
+    if (key == saved) confirmed_ = key;
+    co_return answer;
+}
+
+// Connections use the files. So what cannot be saved is dropped, and requested again later.
+void CertificateKeeper::take(const JoinAnswer& answer) {
+    auto authority = credentials_.authority;
     authority.certificate = answer.authority;
-    credentials_.certificate = answer.certificate;
-    is_saved([&] {
+    const bool is_kept = is_saved([&] {
         save_authority(directory_, authority);
         save_certificate(directory_, answer.certificate);
     });
-    co_return std::string();
+    if (!is_kept)
+        return unrenewed_.raise("certificate not renewed why=\"it cannot be saved\" help=\"make "
+                                "room on the disk of the data directory\"");
+    credentials_.authority = std::move(authority);
+    credentials_.certificate = answer.certificate;
 }
 
 }  // namespace agent::authority

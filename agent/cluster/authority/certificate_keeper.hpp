@@ -5,9 +5,9 @@
 // Read by: HostMembership.
 // Thread:  agent.
 // Holds:   a server uses a new authority only once the cluster has accepted it, and then restarts.
-//          The servers restart one after the other. An agent then trusts only the new authority.
-// Fails:   errors are logged, and the work is retried. Data that cannot be written is only lost at
-//          the next start.
+//          The servers restart one after the other. An agent then trusts only the new authority,
+//          and confirms that to a server once it is saved.
+// Fails:   errors are logged, and the work is retried.
 
 #include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/credentials.hpp"
@@ -72,12 +72,15 @@ public:
 private:
     // Whether the cluster has another authority than this host.
     [[nodiscard]] bool is_behind() const;
+    // Whether the servers may still be waiting for this agent to follow.
+    [[nodiscard]] bool is_awaited() const;
     [[nodiscard]] bool is_due() const;
     coord::Task<void> take_next();
     void forget_former();
     coord::Task<void> work();
     coord::Task<void> renew();
-    coord::Task<std::string> ask(std::string server);
+    coord::Task<JoinAnswer> ask(std::string server);
+    void take(const JoinAnswer& answer);
 
     boost::asio::io_context& io_;
     const std::filesystem::path directory_;
@@ -88,8 +91,10 @@ private:
     std::optional<Surroundings> around_;
     std::optional<CertificateAuthority> next_;
     std::chrono::seconds next_after_{0};  // how long this server waits before it restarts
-    std::string current_;   // the key of the cluster's authority; empty: not known yet
-    bool is_lost_ = false;  // there was no session at the last check
+    std::string current_;      // the key of the cluster's authority; empty: not known yet
+    bool has_former_ = false;  // the cluster still accepts the authority before `current_`
+    std::string confirmed_;  // the key of the authority that a server knows this host to have saved
+    bool is_lost_ = false;   // there was no session at the last check
     // Between checks while the cluster changes its authority.
     coord::Backoff backoff_{std::chrono::seconds(5), std::chrono::seconds(600)};
     bool is_taking_over_ = false;

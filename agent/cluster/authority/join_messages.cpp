@@ -64,6 +64,7 @@ std::string encode(const JoinRequest& request) {
     if (!request.servers.empty())
         out["servers"] = json::array(request.servers.begin(), request.servers.end());
     if (request.is_sidecar) out["sidecar"] = true;
+    if (!request.saved_authority.empty()) out["savedAuthority"] = request.saved_authority;
     return json::serialize(out);
 }
 
@@ -96,6 +97,7 @@ Parsed<JoinRequest> decode_join_request(std::string_view text) {
         if (servers.size() > servers_max) return in.wrong("servers", "at most 64 addresses");
         for (const auto& server : servers) request.servers.push_back(read_address(in, server));
         request.is_sidecar = in.flag("sidecar");
+        request.saved_authority = in.text("savedAuthority");
     });
 }
 

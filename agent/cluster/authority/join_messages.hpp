@@ -24,6 +24,8 @@ struct JoinRequest {
     std::string proof = {};    // instead of an invitation: see shared_secret.hpp
     std::vector<std::string> servers = {};  // with a proof: all of cluster.servers
     bool is_sidecar = false;
+    // In a renewal, the key of the authority that the host has on its disk. Release 0.4.0 omits it.
+    std::string saved_authority = {};
 };
 
 struct JoinAnswer {

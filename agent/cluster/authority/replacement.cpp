@@ -29,9 +29,10 @@ begin_replacement(const AuthorityTree& tree, MakeAuthority replace, std::string 
         const bool is_agent = one.host.role == HostRole::agent;
         if (one.key == revoked || (is_agent && !revoked.empty())) continue;
         if (tree.credentials.authority.former && one.authority != authority) {
-            co_return Refusal{"the cluster's authority is being replaced already, and " +
-                              one.host.node +
-                              " has not followed: start it, or remove and revoke it first"};
+            const std::string way_out = is_agent ? "revoke" : "remove and revoke";
+            co_return Refusal{
+                "the cluster's authority is being replaced already, and " + one.host.node +
+                " has not followed: start it, make room on its disk, or " + way_out + " it first"};
         }
         if (!is_agent) servers.push_back(one.key);
     }

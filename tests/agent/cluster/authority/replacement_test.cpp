@@ -66,5 +66,36 @@ TEST_F(ReplacementTest, a_revoked_server_leaves_a_new_authority_which_all_hosts_
     EXPECT_THAT(join(invite(), "web-1", make_private_key()).refusal, IsEmpty()) << "invited again";
 }
 
+TEST_F(ReplacementTest, a_host_has_followed_only_when_it_has_saved_the_new_authority) {
+    const auto key = make_private_key();
+    ASSERT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
+    const auto replace = [this] {
+        const auto done =
+            coord::run_task(io, replace_in_tree(admissions.tree(), [this](auto servers) {
+                                credentials.authority =
+                                    replace_authority(credentials.authority, servers, now_ms);
+                                return credentials.authority;
+                            }));
+        const auto* const refusal = std::get_if<Refusal>(&done);
+        return refusal != nullptr ? refusal->why : std::string();
+    };
+    const auto renew = [&](const std::string& saved) {
+        JoinRequest request{{}, "web-1", make_request(key)};
+        request.saved_authority = saved;
+        const auto answer = coord::run_task(io, admissions.answer(encode(request), "127.0.0.1"));
+        return key_of(decode_join_answer(answer).value.value().authority);
+    };
+    const auto former = key_of(credentials.authority.certificate);
+    ASSERT_THAT(replace(), IsEmpty());
+    coord::run_task(io, admissions.tree().found({"first", HostRole::server, 1, {"127.0.0.1"}}));
+
+    const auto next = renew(former);
+    ASSERT_EQ(next, key_of(credentials.authority.certificate));
+    EXPECT_THAT(replace(), testing::AllOf(HasSubstr("web-1 has not"), HasSubstr("or revoke it")));
+
+    renew(next);
+    EXPECT_THAT(replace(), IsEmpty());
+}
+
 }  // namespace
 }  // namespace agent::authority
