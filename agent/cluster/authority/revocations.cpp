@@ -21,6 +21,10 @@
 namespace agent::authority {
 namespace {
 
+std::string revocation_of(const std::string& node) {
+    return "revoked/" + escape_component("host " + fold_case(node));
+}
+
 // Whether the revocation with this name also counts for the shared secret, which never expires.
 bool bars_secret(std::string_view revocation, const config::ClusterConfig& cluster) {
     const auto text = coord::read_component(revocation).value_or("");
@@ -111,7 +115,7 @@ coord::Task<bool> note_revoked(const AuthorityTree& tree, CertifiedHost host) {
 }  // namespace
 
 std::vector<std::string> revocations_of(const CertifiedHost& host) {
-    std::vector<std::string> all{"revoked/" + escape_component("host " + fold_case(host.node))};
+    std::vector<std::string> all{revocation_of(host.node)};
     if (host.role == HostRole::agent) return all;
     for (const auto& address : host.addresses)
         all.push_back("revoked/" + escape_component("server " + address));
@@ -123,7 +127,13 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
                                                          coord::MembershipAnswer core,
                                                          MakeAuthority replace) {
     const auto found = co_await tree.find(node);
-    if (const auto* refusal = std::get_if<Refusal>(&found)) co_return *refusal;
+    if (const auto* refusal = std::get_if<Refusal>(&found)) {
+        if (!refusal->is_unknown) co_return *refusal;
+        const auto noted = co_await tree.client.exists(tree.path(revocation_of(node)));
+        if (noted) co_return HostRole::agent;
+        if (noted.error() != coord::Errc::no_node) co_return Refusal{no_answer};
+        co_return *refusal;
+    }
     const auto& host = std::get<AdmittedHost>(found);
     const auto room = co_await make_room_to_revoke(tree, host.host);
     if (room.failed()) co_return Refusal{room.why()};

@@ -19,6 +19,17 @@ using testing::UnorderedElementsAre;
 
 using RevocationsTest = AdmittingCore;
 
+TEST_F(RevocationsTest, a_revocation_can_be_repeated_but_a_stranger_is_unknown) {
+    const auto revoke = [&](const std::string& node) {
+        return coord::run_task(io, revoke_host(admissions.tree(), node, {}, {}));
+    };
+    ASSERT_EQ(join(invite(), "web-1", make_private_key()).refusal, "");
+    ASSERT_TRUE(std::holds_alternative<HostRole>(revoke("web-1")));
+
+    EXPECT_TRUE(std::holds_alternative<HostRole>(revoke("web-1")));
+    EXPECT_TRUE(std::get<Refusal>(revoke("web-2")).is_unknown);
+}
+
 TEST_F(RevocationsTest, at_their_limit_only_revocations_that_keep_nobody_out_are_forgotten) {
     const auto revoked = authority_path(credentials.authority_name()) + "/revoked";
     const auto revoke = [&](const std::string& node) {
