@@ -148,9 +148,9 @@ std::optional<fs::path> restore_server(const fs::path& file,
     // The file "restores" counts them too, in case the data is damaged, or a restore is interrupted.
     std::int64_t noted = 0;
     std::ifstream(data_dir / "restores") >> noted;
-    const auto known = saved.last_zxid / zxid_jump;
-    const auto restores =
-        std::max({known, count_restores(data_dir), std::min(noted, restores_max)}) + 1;
+    const auto known = std::max<std::int64_t>(saved.last_zxid / zxid_jump, 0);
+    const auto earlier = std::min(std::max(count_restores(data_dir), noted), restores_max);
+    const auto restores = std::max(known, earlier) + 1;
     std::vector<std::string> resets(static_cast<std::size_t>(restores - known));
     std::ranges::generate(resets, reset_entry);
     replace_file(data_dir / "restores", std::to_string(restores - 1) + "\n");

@@ -99,6 +99,31 @@ TEST_F(StoredStateTest, each_further_restore_of_a_snapshot_lets_the_zxids_jump_f
         << "although the data was damaged";
 }
 
+TEST_F(StoredStateTest, a_malformed_count_of_restores_is_ignored) {
+    core.reset();
+    std::uint64_t restores = 0;
+    for (const auto* text : {"", "many", "-7", "-99999999999999999999"}) {
+        std::ofstream(options().data_dir / "restores") << text;
+
+        restore_server(file, options().data_dir, "local", Overwrite::set_aside);
+
+        ++restores;
+        EXPECT_EQ(inspect_server(options().data_dir).last_index, index + restores) << text;
+    }
+}
+
+TEST_F(StoredStateTest, neither_the_file_nor_the_old_data_counts_more_than_8000_restores) {
+    core.reset();
+    std::ofstream(options().data_dir / "restores") << "99999999999999999999";
+    restore_server(file, options().data_dir, "local", Overwrite::set_aside);
+    EXPECT_EQ(inspect_server(options().data_dir).last_index, index + 8001);
+
+    fs::remove(options().data_dir / "restores");
+    restore_server(file, options().data_dir, "local", Overwrite::set_aside);
+
+    EXPECT_EQ(inspect_server(options().data_dir).last_index, index + 8001);
+}
+
 TEST_F(StoredStateTest, a_restore_changes_nothing_while_another_one_runs) {
     core.reset();
     const auto before = inspect_server(options().data_dir);
