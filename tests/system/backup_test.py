@@ -72,6 +72,11 @@ class Backup(unittest.TestCase):
                 self.assertEqual((save(), saved.exists(), unfinished.exists()), (1, False, True))
             self.assertEqual((save(), saved.exists(), unfinished.exists()), (0, True, False))
 
+            other = self.directory / "other"
+            other.write_text("kept")
+            unfinished.symlink_to(other)
+            self.assertEqual((save(), other.read_text(), unfinished.is_symlink()), (0, "kept", False))
+
     def test_an_unwritable_folder_is_reported_and_does_no_harm(self):
         (self.directory / "file").write_text("no folder")
         self.configure(f'folder = "{self.directory}/file"\n')

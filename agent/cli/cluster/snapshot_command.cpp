@@ -19,6 +19,7 @@
 #include <stdexcept>
 #include <string>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace agent::cli {
@@ -46,24 +47,35 @@ int reported(const Console& console, const char* name, Work work) {
     }
 }
 
-// Its writer holds a lock on it. One without a lock is left from a command that was killed.
-bool is_being_written(const fs::path& path) {
-    const int found = ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    if (found < 0) return false;
-    const bool is_locked = ::flock(found, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    ::close(found);
-    return is_locked;
+// Returns whether this command now owns the open file, and the file still has this path. Only the
+// owner may write, rename or remove it. On a file system without locks, every command is the owner.
+bool claim_unfinished(int file, const fs::path& path) {
+    if (::flock(file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return false;
+    struct stat opened {};
+    struct stat named {};
+    return ::fstat(file, &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
+           opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
+}
+
+// A file without an owner is left from a command that was killed.
+void remove_abandoned(const fs::path& path) {
+    const int found = ::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (found < 0) {
+        if (errno != ENOENT) fs::remove(path);  // It is a link, for example.
+        return;
+    }
+    const __gnu_cxx::stdio_filebuf<char> closer(found, std::ios::out);
+    if (claim_unfinished(found, path)) fs::remove(path);
 }
 
 int create_unfinished(const fs::path& path) {
-    if (is_being_written(path))
-        throw std::runtime_error("another command is writing " + path.string());
-    fs::remove(path);
+    remove_abandoned(path);
     const int made = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (made < 0)
+    if (made < 0 && errno != EEXIST)
         throw std::runtime_error("cannot write " + path.string() + ": " + std::strerror(errno));
-    ::flock(made, LOCK_EX | LOCK_NB);
-    return made;
+    if (made >= 0 && claim_unfinished(made, path)) return made;
+    if (made >= 0) ::close(made);
+    throw std::runtime_error("another command is writing " + path.string());
 }
 
 // A temporary file. Only its owner can read it, because a snapshot contains all keys. It is not opened
