@@ -81,13 +81,13 @@ public:
             if (warning.why.empty()) warning = std::move(verdict);
         }
         // Only a person can move a role first. Other work would wait for ever.
-        if (wanted_.work != Work::drain || !warning.why.empty()) return warning;
+        if (wanted_.work != Work::drain) return warning;
         for (const auto& [folded, service] : services_) {
             const auto role = find_lost_role(service);
             if (role.empty()) continue;
-            return {Answer::wait,
-                    service.name + " would have no serving instance with the tag " + role,
-                    service.name};
+            auto why = service.name + " would have no serving instance with the tag " + role;
+            if (!warning.why.empty()) why += ", and " + warning.why;
+            return {Answer::wait, std::move(why), service.name};
         }
         return warning;
     }

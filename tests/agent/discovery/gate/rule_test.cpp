@@ -77,6 +77,21 @@ TEST_F(GateRule, the_last_instance_with_a_role_is_not_drained) {
     EXPECT_EQ(verdict(), Verdict());
 }
 
+TEST_F(GateRule, another_warning_does_not_hide_the_loss_of_a_role) {
+    place("aa");
+    wanted.instances.push_back({"web", "web-2"});
+    wanted.work = Work::drain;
+    wanted.is_whole_host = true;
+    const auto warning = verdict();
+    ASSERT_TRUE(warning.may_go());
+
+    instances[0].tags = {"primary"};
+
+    EXPECT_FALSE(may_go());
+    EXPECT_EQ(verdict().why,
+              "web would have no serving instance with the tag primary, and " + warning.why);
+}
+
 TEST_F(GateRule, half_of_the_expected_number_stays) {
     place("abc");
     for (expected = 0; expected <= 6; ++expected) EXPECT_EQ(may_go(), expected <= 4) << expected;
