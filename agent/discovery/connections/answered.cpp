@@ -37,7 +37,8 @@ bool AnsweredEndpoints::fails_open(const catalog::InstanceView* instance) const 
     return choice.fail_open;
 }
 
-AnsweredEndpoints::Abroad AnsweredEndpoints::find_abroad(const catalog::ServiceView* view) const {
+AnsweredEndpoints::Abroad
+AnsweredEndpoints::find_in_other_sites(const catalog::ServiceView* view) const {
     if (view == nullptr || !view->abroad) return {};
     Abroad abroad{.nodes = {}, .replaces_home = true};
     for (const auto& choice : catalog::select(*view, question_)) {
@@ -69,7 +70,8 @@ AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::S
         for (const auto& instance : catalog::instances_of(service.view.get()))
             changes.push_back({.after = &instance});
     }
-    const auto abroad_before = std::exchange(service.abroad, find_abroad(service.view.get()));
+    const auto abroad_before =
+        std::exchange(service.abroad, find_in_other_sites(service.view.get()));
     for (const auto& [endpoint, node] : service.abroad.nodes) ++endpoints_[{endpoint, &service}];
     for (const auto& [was, is] : changes) {
         if (is_in(is, service.is_open()))

@@ -53,7 +53,7 @@ private:
         [[nodiscard]] bool is_open() const { return healthy == 0 && failing_open > 0; }
     };
 
-    [[nodiscard]] Abroad find_abroad(const catalog::ServiceView* view) const;
+    [[nodiscard]] Abroad find_in_other_sites(const catalog::ServiceView* view) const;
     [[nodiscard]] bool is_in(const catalog::InstanceView* instance, bool is_open) const;
     [[nodiscard]] bool fails_open(const catalog::InstanceView* instance) const;
     [[nodiscard]] std::vector<const Service*> find_at(const host::Endpoint& endpoint) const;
