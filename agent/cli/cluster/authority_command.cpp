@@ -3,10 +3,10 @@
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/cluster/stored_text.hpp"
+#include "agent/cli/cluster/unfinished_file.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/interrupt_notice.hpp"
 #include "agent/cluster/authority/credentials.hpp"
-#include "coord/base/file.hpp"
 
 #include <CLI/CLI.hpp>
 #include <array>
@@ -84,9 +84,10 @@ int save(const Console& console, const AuthorityOptions& options) {
                                  "cluster with invited hosts");
     }
     const auto passphrase = find_passphrase(options.passphrase_file, true);
-    coord::replace_file(fs::absolute(options.file),
-                        authority::encrypt_key(credentials->authority.key, passphrase) +
-                            credentials->authority.certificate);
+    UnfinishedFile file(options.file.string() + ".unfinished");
+    file.out() << authority::encrypt_key(credentials->authority.key, passphrase)
+               << credentials->authority.certificate;
+    file.keep_as(options.file);
     console.out << options.file.string() << ": the authority of " << credentials->authority_name()
                 << ", encrypted\n";
     return exit_ok;

@@ -60,6 +60,9 @@ int join_cluster(const Console& console, JoinOptions options) {
         const auto& cluster = std::get<ClusterState>(known);
         console.out << "this host belongs to " << cluster.name << " already, as " << cluster.role
                     << " at " << cluster.address << "\n";
+        if (!cluster.is_connected)
+            console.err << "roster join: warning: this host has no connection to the core: see "
+                           "'roster status'\n";
         return exit_ok;
     }
     const InterruptNotice notice("join", "the agent goes on joining: see 'roster members'");

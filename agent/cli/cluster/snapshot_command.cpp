@@ -1,5 +1,6 @@
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/cluster/stored_text.hpp"
+#include "agent/cli/cluster/unfinished_file.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/table.hpp"
 #include "coord/server/backup_folder.hpp"
@@ -9,8 +10,6 @@
 #include <cerrno>
 #include <cstring>
 #include <exception>
-#include <ext/stdio_filebuf.h>
-#include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -18,8 +17,6 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 namespace agent::cli {
@@ -46,54 +43,6 @@ int reported(const Console& console, const char* name, Work work) {
         return exit_failed;
     }
 }
-
-// Returns whether this command now owns the open file, and the file still has this path. Only the
-// owner may write, rename or remove it. On a file system without locks, every command is the owner.
-bool claim_unfinished(int file, const fs::path& path) {
-    if (::flock(file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return false;
-    struct stat opened {};
-    struct stat named {};
-    return ::fstat(file, &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
-           opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
-}
-
-// A file without an owner is left from a command that was killed.
-void remove_abandoned(const fs::path& path) {
-    const int found = ::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    if (found < 0) {
-        if (errno != ENOENT) fs::remove(path);  // It is a link, for example.
-        return;
-    }
-    const __gnu_cxx::stdio_filebuf<char> closer(found, std::ios::out);
-    if (claim_unfinished(found, path)) fs::remove(path);
-}
-
-int create_unfinished(const fs::path& path) {
-    remove_abandoned(path);
-    const int made = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (made < 0 && errno != EEXIST)
-        throw std::runtime_error("cannot write " + path.string() + ": " + std::strerror(errno));
-    if (made >= 0 && claim_unfinished(made, path)) return made;
-    if (made >= 0) ::close(made);
-    throw std::runtime_error("another command is writing " + path.string());
-}
-
-// A temporary file. Only its owner can read it, because a snapshot contains all keys. It is not opened
-// again for writing, because the folder's owner could have replaced it with a link.
-struct Unfinished {
-    explicit Unfinished(fs::path name)
-        : path(std::move(name)), file(create_unfinished(path), std::ios::out | std::ios::binary) {}
-    ~Unfinished() {
-        std::error_code ignored;
-        if (!is_kept) fs::remove(path, ignored);
-    }
-    Unfinished(const Unfinished&) = delete;
-    Unfinished& operator=(const Unfinished&) = delete;
-
-    const fs::path path;
-    __gnu_cxx::stdio_filebuf<char> file;
-    bool is_kept = false;  // under another name. The path may then belong to the next command.
-};
 
 // Writes the snapshot to `out`. Returns the exit code.
 int download(const Console& console, const SnapshotOptions& options, std::ostream& out) {
@@ -129,13 +78,11 @@ int save(const Console& console, const SnapshotOptions& options) {
         return download(console, options, stream);
     }
     const auto target = find_target(options.file);
-    Unfinished unfinished(target.string() + ".unfinished");
-    std::ostream out(&unfinished.file);
-    const int code = download(console, options, out);
+    UnfinishedFile unfinished(target.string() + ".unfinished");
+    const int code = download(console, options, unfinished.out());
     if (code != exit_ok) return code;
-    const auto saved = coord::inspect_snapshot(unfinished.path);
-    coord::keep_snapshot(unfinished.path, target);
-    unfinished.is_kept = true;
+    const auto saved = coord::inspect_snapshot(unfinished.path());
+    unfinished.keep_as(target);
     console.out << options.file << ": index " << saved.index << ", " << saved.all.znodes
                 << " znodes, " << fs::file_size(target) << " bytes\n";
     return exit_ok;
@@ -159,10 +106,10 @@ public:
         if (::euidaccess(name_.c_str(), R_OK) == 0 && fs::is_regular_file(name_)) return name_;
         fs::create_directories(folder);
         copy_.emplace(folder / ("roster-snapshot-" + std::to_string(::getpid())));
-        std::ostream out(&copy_->file);
+        auto& out = copy_->out();
         out << begin_ << in.rdbuf() << std::flush;
         if (!out) throw std::runtime_error("cannot copy the snapshot to " + folder.string());
-        return copy_->path;
+        return copy_->path();
     }
 
 private:
@@ -179,7 +126,7 @@ private:
     const fs::path name_;
     std::ifstream file_;
     std::string begin_;  // already read
-    std::optional<Unfinished> copy_;
+    std::optional<UnfinishedFile> copy_;
 };
 
 // Returns the newest backup in the folder that is whole.

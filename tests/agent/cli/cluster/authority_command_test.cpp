@@ -1,3 +1,4 @@
+#include "agent/cli/cluster/unfinished_file.hpp"
 #include "agent/cluster/authority/credentials.hpp"
 #include "tests/support/fake_agent.hpp"
 #include "tests/support/temporary_directory.hpp"
@@ -54,6 +55,23 @@ TEST_F(AuthorityCommand, a_saved_authority_makes_another_host_a_server_of_the_cl
     std::ofstream(passphrase) << "wrong horse\n";
     EXPECT_THAT(run("restore", "c", "10.0.0.1").err, HasSubstr("the passphrase is wrong"));
     EXPECT_FALSE(std::filesystem::exists(directory / "c/authority"));
+}
+
+TEST_F(AuthorityCommand, of_two_saves_into_one_file_the_second_is_refused) {
+    std::filesystem::create_directories(directory / "a");
+    agent::authority::save_credentials(
+        directory / "a/authority",
+        agent::authority::found_cluster(agent::authority::make_authority(1'800'000'000'000),
+                                        {"a", agent::authority::HostRole::server, 1, {"10.0.0.1"}},
+                                        1'800'000'000'000));
+    {
+        const agent::cli::UnfinishedFile first(file + ".unfinished");
+
+        EXPECT_EQ(run("save", "a").code, agent::cli::exit_failed);
+        EXPECT_TRUE(std::filesystem::exists(first.path()));
+        EXPECT_FALSE(std::filesystem::exists(file));
+    }
+    EXPECT_EQ(run("save", "a").code, agent::cli::exit_ok);
 }
 
 TEST_F(AuthorityCommand, what_cannot_be_done_is_said) {
