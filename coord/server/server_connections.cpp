@@ -19,6 +19,7 @@ constexpr std::chrono::milliseconds accept_retry{100};
 constexpr std::size_t sent_away_max = 500;
 // An agent that returns to a server with a full disk may have no other one.
 constexpr std::chrono::minutes between_sendings_away{1};
+constexpr std::chrono::seconds between_questions{2};  // to the leader, whether the others have room
 
 }  // namespace
 
@@ -143,8 +144,8 @@ void Server::Parts::send_some_away() {
     }
 }
 
-// Only clients with feeds are sent away: these are agents, which resume their sessions elsewhere.
-// Any other client may know only this server.
+// Only clients with feeds are sent away: Roster's agents and commands, which resume their sessions
+// elsewhere. Any other client may know only this server.
 void Server::Parts::send_agents_away_if_full(RequestProcessor::Time now) {
     const auto space = node.disk_space();
     if (space == DiskSpace::plenty) {
@@ -159,9 +160,11 @@ void Server::Parts::send_agents_away_if_full(RequestProcessor::Time now) {
         leaving.agents.pop_back();
     }
     if (space <= leaving.space && now - leaving.chosen < between_sendings_away) return;
+    if (now - leaving.asked < between_questions) return;
+    leaving.asked = now;
     member_orders.ask({}, now, [this, space, now](const MembershipAnswer& list) {
-        if (!running || !others_have_room(node.id(), list)) return;
-        leaving = {space, now, {}};
+        if (!running || leaving.asked != now || !others_have_room(node.id(), list)) return;
+        leaving = {space, now, now, {}};
         for (auto* const connection : of_other_hosts)
             if (connection->has_feeds) leaving.agents.emplace_back(connections.at(connection));
         if (leaving.agents.empty()) return;

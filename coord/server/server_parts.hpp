@@ -102,6 +102,7 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     struct Leaving {
         DiskSpace space = DiskSpace::plenty;  // when they were chosen
         RequestProcessor::Time chosen;
+        RequestProcessor::Time asked;  // when the leader was last asked for its list
         std::vector<std::weak_ptr<Connection>> agents;  // those that are still connected
     } leaving;
     std::unordered_map<std::string, std::size_t> per_account;
