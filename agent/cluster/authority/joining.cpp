@@ -27,6 +27,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr std::chrono::seconds servers_asked_for{25};  // `roster join` waits for 35 s.
+
 // Returns the same key for each attempt to join: an invitation is valid for one key.
 std::string key_to_join(const fs::path& file) {
     std::ifstream in(file, std::ios::binary);
@@ -50,12 +52,21 @@ bool Joining::is_member(const JoinToken& token) const {
            token.authority.starts_with(name.substr(name.find('-') + 1));
 }
 
-// A cluster that does not answer has not turned this host away.
+// A cluster that does not answer has not turned this host away. An old token may name a server that
+// is gone, so the known ones are asked too.
 coord::Task<bool> Joining::is_turned_away(JoinToken token) {
-    Attempt attempt{std::move(token), credentials_->address, {}};
+    for (const auto& known : credentials_->servers) {
+        const auto server = net::format(net::HostPort{known, client_tls_port});
+        if (std::ranges::count(servers_of(token), server) == 0) token.address += "," + server;
+    }
+    token.authority = key_of(credentials_->authority.certificate);
     JoinRequest request{{}, host_.node, make_request(credentials_->key)};
-    const auto answer = co_await ask_servers(std::move(attempt), std::move(request));
-    co_return !answer.refusal.empty() && !answer.waits;
+    request.saved_authority = token.authority;
+    Attempt attempt{std::move(token), credentials_->address, {}};
+    auto asking = ask_servers(std::move(attempt), std::move(request));
+    const auto answer =
+        co_await net::within(host_.io, servers_asked_for, "join", std::move(asking));
+    co_return answer && !answer->refusal.empty() && !answer->waits;
 }
 
 coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
