@@ -192,7 +192,8 @@ coord::Task<JoinAnswer> CertificateKeeper::ask(std::string server) {
     }
     const auto saved = key_of(credentials_.authority.certificate);
     request.saved_authority = saved;
-    auto answer = co_await request_certificate(io_, server, saved, std::move(request));
+    const auto trusted = unsaved_.empty() ? saved : unsaved_;
+    auto answer = co_await request_certificate(io_, server, trusted, std::move(request));
     if (!answer.refusal.empty()) co_return answer;
     const auto key = key_of(answer.authority);
     if (key.empty() || !is_key_of(answer.certificate, credentials_.key))
@@ -203,7 +204,8 @@ coord::Task<JoinAnswer> CertificateKeeper::ask(std::string server) {
     co_return answer;
 }
 
-// Connections use the files. So what cannot be saved is dropped, and requested again later.
+// Connections use the files. So what cannot be saved is requested again later. Its authority is
+// trusted for that, because a server of release 0.4.0 may end the replacement meanwhile.
 void CertificateKeeper::take(const JoinAnswer& answer) {
     auto authority = credentials_.authority;
     authority.certificate = answer.authority;
@@ -211,6 +213,7 @@ void CertificateKeeper::take(const JoinAnswer& answer) {
         save_authority(directory_, authority);
         save_certificate(directory_, answer.certificate);
     });
+    unsaved_ = is_kept ? "" : key_of(answer.authority);
     if (!is_kept)
         return unrenewed_.raise("certificate not renewed why=\"it cannot be saved\" help=\"make "
                                 "room on the disk of the data directory\"");

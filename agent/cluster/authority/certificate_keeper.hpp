@@ -94,6 +94,7 @@ private:
     std::string current_;      // the key of the cluster's authority; empty: not known yet
     bool has_former_ = false;  // the cluster still accepts the authority before `current_`
     std::string confirmed_;  // the key of the authority that a server knows this host to have saved
+    std::string unsaved_;    // the key of an authority that it has received, but could not save
     bool is_lost_ = false;   // there was no session at the last check
     // Between checks while the cluster changes its authority.
     coord::Backoff backoff_{std::chrono::seconds(5), std::chrono::seconds(600)};
