@@ -161,6 +161,7 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
     const bool is_noted = co_await note_revoked(tree, host.host);
     if (!is_noted) co_return Refusal{no_answer};
     ops.push_back(std::get<coord::Op>(std::move(next)));
+    co_await forget_tokens(tree);  // A repeated command cannot tell that the host was a server.
     auto done = co_await tree.remove(host, std::move(ops));
     if (std::holds_alternative<HostRole>(done)) co_await forget_tokens(tree);
     co_return done;

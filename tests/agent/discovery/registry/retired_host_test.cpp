@@ -87,6 +87,22 @@ TEST_F(RetiredHost, is_no_longer_held_if_it_was_lost_before) {
     EXPECT_TRUE(lose_instances());
 }
 
+TEST_F(RetiredHost, does_not_concern_a_machine_without_an_agent_that_has_its_name) {
+    NodeRecord printer;
+    printer.name = "printer";
+    printer.address = "127.0.0.1";
+    printer.external = true;
+    const auto path = node_path("printer");
+    ASSERT_TRUE(run_task(
+        io_, nearby.client().create(path, encode(printer), coord::CreateMode::persistent)));
+
+    run_task(io_, retire_host(nearby.client(), "printer", 200ms));
+
+    const auto found = run_task(io_, nearby.client().get_data(path));
+    ASSERT_TRUE(found);
+    EXPECT_EQ(found->stat.version, 0);
+}
+
 TEST_F(RetiredHost, is_not_held_by_an_agent_that_did_not_run_meanwhile) {
     catalog::SavedCatalog saved;
     nearby.catalog().save(saved);
