@@ -18,11 +18,12 @@ using overview::Line;
 using overview::Subject;
 using std::chrono::seconds;
 
-constexpr seconds gathered_for{1};  // Problems that begin together are told together.
-constexpr seconds diagnosed_in{4};  // Findings::patience, and the way of the bulletin
-constexpr seconds checked_in{10};   // after planned work, at the default interval
-constexpr seconds back_within{2};   // or else it has ended
-constexpr seconds reported_in{15};  // by an agent that has restarted
+constexpr seconds gathered_for{1};       // Problems that begin together are told together.
+constexpr seconds diagnosed_in{4};       // Findings::patience, and the way of the bulletin
+constexpr seconds checked_in{10};        // after planned work, at the default interval
+constexpr seconds back_within{2};        // or else it has ended
+constexpr seconds reported_in{15};       // by an agent that has restarted
+constexpr seconds source_missed_in{40};  // by such an agent, whose first requests must time out
 constexpr seconds one_burst{60};
 constexpr std::chrono::milliseconds ends_kept = std::chrono::hours(1);  // if the command fails
 constexpr std::size_t cause_bytes_max = 300;
@@ -62,6 +63,11 @@ bool is_summary(const Alert& alert) {
            alert.key == group_of(Subject::host, alert.is_down) ||
            alert.key == group_of(Subject::core, alert.is_down) ||
            alert.key == group_of(Subject::site, alert.is_down);
+}
+
+// How long a host's problem may be absent before it counts as ended.
+seconds patience_with(std::string_view kind) {
+    return kind.ends_with("_away") ? source_missed_in : reported_in;
 }
 
 std::string kind_of(const Line& line) {
@@ -131,7 +137,7 @@ OpenAlerts::OpenAlerts(const std::vector<Alert>& alerts,
         // The last master may be restarting, and report its own problems again.
         const bool is_condition = !alert.is_down && alert.key.find(": ") != std::string::npos;
         auto& problem = problems_[alert.key];
-        problem.kept_until = at.now + (is_condition ? reported_in : back_within);
+        problem.kept_until = at.now + (is_condition ? patience_with(alert.kind) : back_within);
         problem.down_until = at.now + back_within;
     }
     fill_summaries(overview);
@@ -211,7 +217,7 @@ std::map<std::string, const Line*> OpenAlerts::note(const overview::Overview& ov
     const auto keep = [now](Problem& problem, const Line& line) {
         const bool is_condition = (!line.problem.empty() && !line.host.empty()) ||
                                   (line.subject == Subject::host && !is_down(line));
-        problem.kept_until = now + (is_condition ? reported_in : back_within);
+        problem.kept_until = now + (is_condition ? patience_with(line.problem) : back_within);
         if (is_down(line)) problem.down_until = problem.kept_until;
     };
     std::map<std::string, const Line*> wrong;

@@ -157,6 +157,23 @@ TEST_F(OpenAlertsTest, a_problem_of_the_master_keeps_its_alert_over_its_restart)
     EXPECT_EQ(pass(60), News{});
 }
 
+TEST_F(OpenAlertsTest, a_silent_source_keeps_its_alert_until_a_restarted_agent_can_know_of_it) {
+    const Line away{
+        .subject = Subject::host, .name = "host1", .host = "host1", .problem = "kubernetes_away"};
+    seen.wrong = {away};
+    EXPECT_EQ(pass(31).size(), 1U);
+
+    seen.wrong.clear();
+    EXPECT_EQ(pass(30), News{});
+    seen.wrong = {away};
+    EXPECT_EQ(pass(60), News{});
+
+    seen.wrong.clear();
+    change_master();
+    EXPECT_EQ(pass(30), News{});
+    EXPECT_EQ(pass(15).size(), 1U);
+}
+
 TEST_F(OpenAlertsTest, the_next_master_tells_only_the_end) {
     seen.wrong = {missed_service("a"), missed_service("b")};
     EXPECT_EQ(pass(2).size(), 2U);
