@@ -8,15 +8,16 @@ from collections.abc import Sequence
 
 import fleet
 import truth
-from faults import has_no_drain, host_fault, list_site_names, members, programs
+from faults import has_no_drain, hold_failing_reloads, host_fault, list_site_names, members, programs
 from outage_judge import ANY, COPY_TIME, Reading, Write
 from simulator import Result
 from steps import Impossible, Turn, step
-from world import Host, Instance, Site
+from world import Host, Instance
 
 COMMANDS = ("drain", "undrain", "expect", "kv", "register", "deregister", "jobs run", "files push", "invite", "join", "members revoke", "snapshot save",
-            "snapshot restore", "sites invite", "sites join", "sites remove", "sites failover", "authority replace")
-MANNERS = {"once": 4, "twice at once": 1, "interrupted": 1}  # with their weights
+            "snapshot restore", "sites invite", "sites join", "sites remove", "sites failover", "authority replace", "authority save",
+            "authority restore", "recover", "servers demote", "servers promote")
+MANNERS = {"once": 3, "twice at once": 1, "interrupted": 1}  # with their weights
 
 
 async def order(turn: Turn, host: Host, *args: str) -> Result:
@@ -45,7 +46,7 @@ async def write(turn: Turn, host: Host, keys: Sequence[tuple[str, str]], value: 
 async def read_key(host: Host, key: tuple[str, ...]) -> None:
     (_, kind, name), world = key, host.world
     path = {"kv": f"/v1/kv/{name}?raw&stale", "expect": "/v1/roster/expected", "drain": f"/v1/health/service/{name.partition('-')[0]}?stale",
-            "link": "/v1/roster/sites", "rule": "/v1/roster/sites"}[kind]
+            "link": "/v1/roster/sites", "rule": "/v1/roster/sites", "vote": "/v1/roster/overview"}[kind]
     if not truth.is_settled(host):
         return
     asked = world.now
@@ -59,11 +60,14 @@ async def read_key(host: Host, key: tuple[str, ...]) -> None:
     elif kind == "drain":  # It shows only while the instance is registered.
         values = [any("drain" in check["CheckID"] or "maintenance" in check["CheckID"] for check in entry["Checks"])
                   for entry in json.loads(body) if entry["Service"]["ID"] == name]
+    elif kind == "vote":
+        values = [server["Role"] == "voter" for server in json.loads(body)["Core"]["Servers"] if server["Node"] == name]
     elif kind == "link":
         values = [any(site["Name"] == name for site in json.loads(body)["Sites"])]
     else:
         values = [any(rule["Service"] == name for rule in json.loads(body)["Rules"])]
-    world.history.readings += [Reading(asked, host.name, key, value, world.facts()) for value in values]
+    facts = world.facts().union(["changed since a backup"] * (key in host.site.taken_back))
+    world.history.readings += [Reading(asked, host.name, key, value, facts) for value in values]
 
 
 def console(turn: Turn) -> Host:
@@ -84,7 +88,7 @@ async def keys(turn: Turn) -> None:
 
 
 @step()
-async def expect(turn: Turn) -> None:
+async def set_number(turn: Turn) -> None:
     service = turn.choose([instance for instance in programs(turn) if not instance.is_taken]).service
     number = turn.chance.randint(1, sum(instance.service == service for instance in programs(turn)))
     turn.tell(f"somebody expects {number} of {service}")
@@ -135,13 +139,18 @@ async def drain_host(turn: Turn) -> None:
 
 
 @step()
-async def restart_agent(turn: Turn) -> None:
-    """Only the core has a problem meanwhile."""
-    with turn.take(members(turn)) as host, turn.world.fault("returned", {"core", *list_site_names(turn.world)}):
-        turn.tell(f"somebody restarts the agent of {host.name}")
-        await host.stop_agent(leaves=False)
-        host.start_agent()
-        turn.world.touch([host])
+async def restart_agents(turn: Turn) -> None:
+    """One, or up to five one after the other. Only the core has a problem meanwhile."""
+    for host in turn.choose([[turn.choose(members(turn))], members(turn)[:5]]):
+        if host.is_taken or not host.is_member:
+            continue
+        with turn.take([host]), turn.world.fault("returned", {"core", *list_site_names(turn.world)}):
+            turn.tell(f"somebody restarts the agent of {host.name}")
+            await host.stop_agent(leaves=False)
+            host.start_agent()
+            turn.world.touch([host])
+            if (await host.roster("ready", "--synced", "--wait", "20s")).code:
+                return
 
 
 @step()
@@ -167,10 +176,8 @@ async def job(turn: Turn) -> None:
 async def push(turn: Turn) -> None:
     host, world, text = console(turn), turn.world, f"version {turn.step.number}"
     turn.tell("somebody pushes a file to web")
-    (host.folder / f"{turn.step.number}").mkdir()
-    (host.folder / f"{turn.step.number}/web.conf").write_text(text)
     begun = world.now
-    result = await order(turn, host, "files", "push", "web", str(host.folder / f"{turn.step.number}/web.conf"), "--batch", "1", "--wait", "2m")
+    result = await order(turn, host, "files", "push", "web", fleet.write_version(host, turn.step.number), "--batch", "1", "--wait", "2m")
     is_alone = not turn.has_company()
     for instance in programs(turn):
         if result.code == 0 and is_alone and instance.service == "web" and truth.find_recovery(instance.host) < begun and truth.has_core(instance.host):
@@ -181,7 +188,7 @@ async def push(turn: Turn) -> None:
 @step()
 async def register(turn: Turn) -> None:
     """A further instance, which may be the first of its service. At the end it is deregistered, and runs on."""
-    service, world = turn.choose(("api", "new")), turn.world
+    service, world = turn.choose(("api", "new", "new")), turn.world
     with turn.take([host for host in members(turn) if all(instance.service != service for instance in host.instances)]) as host:
         is_first = not any(instance.service == service and instance.host.site is turn.site for instance in world.instances)
         instance = Instance(host, service, fleet.PORTS[service], "tcp")
@@ -244,9 +251,12 @@ async def join(turn: Turn) -> None:
     turn.tell(f"{host.name} joins")
     Instance(host, "web", fleet.PORTS["web"], "http").apply()
     with host_fault(world, [host]):
+        host.do_programs_fail = world.has("files") and turn.choose((False, True))  # The agent is installed before the program's unit.
         fleet.write_settings(host)
         host.start_agent()
         await fleet.join(host, lambda *args: order(turn, *args))
+    if host.do_programs_fail:
+        await hold_failing_reloads(turn, host)
 
 
 @step()
@@ -259,7 +269,8 @@ async def revoke(turn: Turn) -> None:
         host.is_revoked = await fleet.remove(lambda: order(turn, fleet.find_console(turn.site), "members", "revoke", host.name))
         await turn.hold()
         host.is_revoked = False
-        if world.has("invited") and (await host.roster("join", host.token)).code == 0:  # Somebody tries its old token first.
+        result = await host.roster("join", host.token) if world.has("invited") else None  # Somebody tries its old token first.
+        if result and result.code == 0 and ("warning" not in result.err or truth.find_recovery(*turn.site.servers) < turn.begun and not world.rules):
             world.compare(f"roster join on {host.name}", "it is a member", "it is a member" if await fleet.is_in_cluster(host) else "it is revoked")
         await fleet.join_again(host)
 
@@ -269,9 +280,37 @@ async def new_authority(turn: Turn) -> None:
     """The servers restart one after the other."""
     with turn.world.fault("returned", {"core", *list_site_names(turn.world)}):
         turn.tell("somebody replaces the certificate authority")
-        turn.world.note("two new authorities", turn.site, sum(kind == "new_authority" for kind, _ in turn.world.steps) > 1)
         await order(turn, console(turn), "authority", "replace")
         await asyncio.sleep(30)
+
+
+@step()
+async def demote(turn: Turn) -> None:
+    """A server loses its vote, and at the end gets it back."""
+    site, world = turn.site, turn.world
+    if len(site.servers) == 1 or site.has_stand_by or not all(server.is_member for server in site.servers):
+        raise Impossible
+    server, site.has_stand_by = turn.choose(site.servers), True
+    key = [("vote", server.name)]
+    with world.fault("returned", {"core", *list_site_names(world)}):
+        turn.tell(f"somebody takes the vote of {server.name}")
+        world.touch(site.servers)
+        if (await write(turn, console(turn), key, False, "servers", "demote", server.name, "--yes")).code == 0:
+            await turn.hold()
+            await read_key(fleet.find_console(site), (site.name, *key[0]))
+        await fleet.persist(lambda: write(turn, fleet.find_console(site), key, True, "servers", "promote", server.name))
+    site.has_stand_by = False
+    world.touch(site.servers)
+
+
+@step()
+async def recover(turn: Turn) -> None:
+    """All servers but one lose their data. The last one has all that was acknowledged."""
+    site, world, first = turn.site, turn.world, console(turn)
+    if len(site.servers) == 1 or site.has_stand_by or not all(truth.is_settled(host) and not host.is_taken for host in site.servers):
+        raise Impossible
+    turn.tell(f"only {first.name} still has the data of the core")
+    await start_core_anew(turn, first, world.now - COPY_TIME, [], "recover", "--data-may-be-lost")
 
 
 @step()
@@ -286,18 +325,26 @@ async def restore(turn: Turn) -> None:
     await asyncio.sleep(turn.step.lasts or 60)
     # A backup would take a revocation or a new authority back.
     younger = [host for host in site.hosts if host not in known + site.servers]
-    if any(host.is_taken or not host.is_member for host in site.servers + younger) or any(
+    if site.has_stand_by or any(host.is_taken or not host.is_member for host in site.servers + younger) or any(
             kind in ("revoke", "disk_lost", "new_authority") and time.ended > saved for kind, time in world.steps):
         return
     turn.tell(f"somebody restores the backup on {first.name}")
+    world.note("a backup was restored", site, True)
+    await start_core_anew(turn, first, saved, younger, "snapshot", "restore", backup, "--force")
+
+
+async def start_core_anew(turn: Turn, first: Host, saved: float, younger: list[Host], *command: str) -> None:
+    """The command gives the first server the data of the time `saved`. The younger hosts have joined since."""
+    site, world = turn.site, turn.world
     site.restored.append((world.now, world.now + 60))
-    world.history.writes += [Write(write.key, ANY, world.now, world.now + 60) for write in world.history.writes
-                             if write.key[0] == site.name and write.key[1] != "drain"]
+    later = dict.fromkeys(write.key for write in world.history.writes if write.key[0] == site.name and (write.ended > saved or write.key[1] == "vote"))
+    site.taken_back.update(later)
+    world.history.writes += [Write(key, ANY, world.now, world.now + 60) for key in later if key[1] != "drain"]
     with host_fault(world, site.servers + younger):
         for host in site.servers + younger:
             host.is_taken, host.is_member = True, host is first
         await asyncio.gather(*(host.stop_agent(leaves=True) for host in site.servers))
-        await fleet.persist(lambda: order(turn, first, "snapshot", "restore", backup, "--force", "--config", str(first.folder / "roster.toml")))
+        await fleet.persist(lambda: order(turn, first, *command, "--config", str(first.folder / "roster.toml")))
         for host in site.servers:
             if host is not first:
                 shutil.rmtree(host.folder / "data/coord")
@@ -316,57 +363,3 @@ async def restore(turn: Turn) -> None:
     site.rules.update({name: None for kind, name in changed_since if kind == "rule"})
     site.links.update({other: None for other in site.links if ("link", other.name) in changed_since})
     site.is_drained = None if any(kind == "drain_site" for kind, _ in world.steps) else False
-
-
-# --- Sites ------------------------------------------------------------------------------------------------------------------------
-
-
-@step("sites")
-async def failover(turn: Turn) -> None:
-    site, service = turn.site, turn.choose(("web", "api", "solo"))
-    if site.rules.get(service, False) is None:
-        raise Impossible
-    is_set = not site.rules.get(service)
-    turn.tell(f"somebody {'sets' if is_set else 'removes'} the rule for {service} in {site.name}")
-    site.rules[service] = None
-    result = await write(turn, console(turn), [("rule", service)], is_set, "sites", "failover", service, *["--unset"] * (not is_set))
-    site.rules[service], site.links_changed = is_set if result.code == 0 else None, turn.world.now
-
-
-async def unlink(turn: Turn, site: Site, other: Site) -> None:
-    await fleet.remove(lambda: write(turn, fleet.find_console(site), [("link", other.name)], False, "sites", "remove", other.name))
-
-
-@step("sites")
-async def relink(turn: Turn) -> None:
-    """Ends a link in both sites, and at the end links them again."""
-    site, world = turn.site, turn.world
-    other = turn.choose([other for other, is_linked in site.links.items() if is_linked and other.links[site]])
-    turn.tell(f"somebody unlinks {site.name} and {other.name}")
-    site.links[other] = other.links[site] = None
-    with world.fault("site", list_site_names(world)):
-        await unlink(turn, site, other)
-        await unlink(turn, other, site)
-        await turn.hold()
-        world.history.writes.append(Write((site.name, "link", other.name), True, world.now))
-        while True:
-            invited = await order(turn, fleet.find_console(site), "sites", "invite")
-            if not invited.code and not (await write(turn, fleet.find_console(other), [("link", site.name)], True, "sites", "join", invited.out.strip())).code:
-                break
-            await asyncio.sleep(3)
-    site.links[other] = other.links[site] = True
-    site.links_changed = world.now
-
-
-@step("sites")
-async def drain_site(turn: Turn) -> None:
-    site = turn.site
-    if site.is_drained is not False:
-        raise Impossible
-    turn.tell(f"somebody drains {site.name}")
-    site.is_drained = None
-    if (await order(turn, console(turn), "drain", "--site")).code == 0:
-        site.is_drained = True
-        await turn.hold()
-    await fleet.persist(lambda: order(turn, fleet.find_console(site), "undrain", "--site"))
-    site.is_drained, site.links_changed = False, turn.world.now

@@ -2,12 +2,16 @@
 
 import asyncio
 import contextlib
+import re
 import shutil
 import signal
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 import fleet
+from outage_judge import ANY, Write
 from outside import Consul, Source
+from simulator import Result
 from steps import Turn, step
 from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, World
 
@@ -21,6 +25,7 @@ def list_affected(hosts: Sequence[Host]) -> set[str]:
     """Returns what a true report may name while these hosts are in trouble."""
     names = {host.node for host in hosts} | {instance.service for host in hosts for instance in host.instances}
     for host in hosts:
+        names |= {name for name, _, _ in host.quiet_services}
         if host in host.site.servers:
             names |= {"core", *list_site_names(host.world)}
         for source in host.site.sources:
@@ -54,8 +59,13 @@ def programs(turn: Turn) -> list[Instance]:
     return [instance for instance in turn.world.instances if instance.host.site is turn.site and instance.is_registered and not instance.is_copy]
 
 
+def list_reported(instance: Instance) -> set[str]:
+    return {instance.service} | (instance.source.names if instance.source else set())
+
+
 async def change_program(turn: Turn, state: str, how: str) -> None:
-    with turn.take(programs(turn)) as instance, turn.world.fault("returned", {instance.service} | (instance.source.names if instance.source else set())):
+    instances = [instance for instance in programs(turn) if state != "local" or not instance.source]
+    with turn.take(instances) as instance, turn.world.fault("returned", list_reported(instance)):
         turn.tell(f"{instance.id} {how}")
         instance.change(state=state)
         await turn.hold()
@@ -78,6 +88,11 @@ async def program_fails(turn: Turn) -> None:
 
 
 @step()
+async def program_on_loopback(turn: Turn) -> None:
+    await change_program(turn, "local", "listens only on loopback")
+
+
+@step()
 async def program_flaps(turn: Turn) -> None:
     async def flap() -> None:
         state = turn.choose(("ended", "failing"))
@@ -87,7 +102,7 @@ async def program_flaps(turn: Turn) -> None:
             instance.change(state="serving")
             await asyncio.sleep(turn.chance.uniform(2, 6))
 
-    with turn.take(programs(turn)) as instance, turn.world.fault("returned", {instance.service} | (instance.source.names if instance.source else set())):
+    with turn.take(programs(turn)) as instance, turn.world.fault("returned", list_reported(instance)):
         turn.tell(f"{instance.id} flaps")
         flapping = turn.world.simulator.spawn(flap())
         await turn.hold()
@@ -98,9 +113,9 @@ async def program_flaps(turn: Turn) -> None:
 @step()
 async def bad_release(turn: Turn) -> None:
     """All instances of a service fail together."""
-    service, state = turn.choose(("web", "api")), turn.choose(("ended", "failing"))
+    service, state = turn.choose(sorted({instance.service for instance in programs(turn)})), turn.choose(("ended", "failing"))
     instances = [instance for instance in programs(turn) if instance.service == service and not instance.is_taken]
-    with contextlib.ExitStack() as stack, turn.world.fault("returned", {service}):
+    with contextlib.ExitStack() as stack, turn.world.fault("returned", list_reported(turn.choose(instances))):
         turn.tell(f"a release of {service} is broken")
         for instance in instances:
             stack.enter_context(turn.take([instance])).change(state=state)
@@ -121,6 +136,37 @@ async def role_changes(turn: Turn) -> None:
             await turn.hold()
         for instance in databases:
             instance.change(is_primary=instance is promoted)
+
+
+@step("primary")
+async def primary_lost(turn: Turn) -> None:
+    """The primary's host loses power. A replica takes over, and the former primary comes back as a replica."""
+    databases = [instance for instance in programs(turn) if instance.check == "role"]
+    promoted = turn.choose([instance for instance in databases if not instance.is_primary])
+    with turn.take([instance.host for instance in databases if instance.is_primary and instance.host.is_member]) as host, host_fault(turn.world, [host]):
+        turn.tell(f"{host.name} loses power, and {promoted.id} is promoted")
+        host.power_off()
+        for instance in databases:
+            instance.change(is_primary=instance is promoted)
+        await turn.hold()
+        host.power_on()
+
+
+async def hold_failing_reloads(turn: Turn, host: Host) -> None:
+    with turn.world.fault("source", {host.node, "job", *(instance.service for instance in host.instances)}):
+        turn.tell(f"reloads fail on {host.name}")
+        host.do_programs_fail = True
+        await turn.hold()
+        host.do_programs_fail = False
+        turn.world.touch([host])
+        await fleet.persist(lambda: host.roster("reload"))
+        turn.world.touch([host])
+
+
+@step("balancer")
+async def reloads_fail(turn: Turn) -> None:
+    """The commands with which a host's agent reloads and restarts programs fail."""
+    await hold_failing_reloads(turn, turn.choose([host for host in turn.site.client_hosts if not host.do_programs_fail]))
 
 
 # --- Hosts ------------------------------------------------------------------------------------------------------------------------
@@ -144,18 +190,21 @@ async def quick_reboot(turn: Turn) -> None:
         host.power_on()
 
 
-@step()
-async def many_lose_power(turn: Turn) -> None:
-    """A rack, or the whole site."""
-    free = [host for host in members(turn) if not host.is_taken]
-    hosts = turn.chance.sample(free, turn.choose([len(free), len(free) // 2 + 1])) if len(free) > 1 else turn.choose([])
+async def cut_power(turn: Turn, hosts: list[Host]) -> None:
     with contextlib.ExitStack() as stack, host_fault(turn.world, hosts):
-        turn.tell(f"{' '.join(host.name for host in hosts)} lose power")
+        turn.tell(f"{' '.join(names_of(hosts))} lose power")
         for host in hosts:
             stack.enter_context(turn.take([host])).power_off()
         await turn.hold()
         for host in hosts:
             host.power_on()
+
+
+@step()
+async def many_lose_power(turn: Turn) -> None:
+    """A rack, or the whole site."""
+    free = [host for host in members(turn) if not host.is_taken]
+    await cut_power(turn, turn.chance.sample(free, turn.choose([len(free), len(free) // 2 + 1])) if len(free) > 1 else turn.choose([]))
 
 
 @step()
@@ -198,35 +247,58 @@ async def agent_stopped(turn: Turn) -> None:
         host.start_agent()
 
 
+async def fill_disks(turn: Turn, hosts: list[Host]) -> None:
+    free_bytes = turn.choose((0, 24 << 20))
+    with contextlib.ExitStack() as stack, host_fault(turn.world, hosts, "host"):
+        turn.tell(f"{free_bytes >> 20} MiB of disk are left on {' '.join(names_of(hosts))}")
+        for host in hosts:
+            stack.enter_context(turn.take([host])).free_bytes = free_bytes
+            host.apply()
+        await turn.hold()
+        for host in hosts:
+            host.free_bytes = DISK
+            host.apply()
+
+
 @step()
 async def disk_full(turn: Turn) -> None:
-    with turn.take(members(turn)) as host, host_fault(turn.world, [host], "host"):
-        host.free_bytes = turn.choose((0, 24 << 20))
-        turn.world.note("a disk was full", host, True)
-        turn.tell(f"the disk of {host.name} has {host.free_bytes >> 20} MiB left")
-        host.apply()
-        await turn.hold()
-        host.free_bytes = DISK
-        host.apply()
+    await fill_disks(turn, [turn.choose([host for host in members(turn) if not host.is_taken])])
+
+
+@step()
+async def servers_full(turn: Turn) -> None:
+    """Servers have the same data and the same disks, so they fill together."""
+    await fill_disks(turn, [host for host in turn.site.servers if host.is_member and not host.is_taken] or turn.choose([]))
+
+
+async def remove_server(host: Host) -> Result:
+    """If the core no longer knows the server's name, the refusal to revoke it has its id."""
+    console = fleet.find_console(host.site)
+    await console.roster("servers", "remove", host.name, "--yes")
+    result = await console.roster("members", "revoke", host.name)
+    if advice := re.search(r"'roster servers remove (\w+)'", result.err):
+        await console.roster("servers", "remove", advice[1], "--yes")
+    return result
 
 
 @step()
 async def disk_lost(turn: Turn) -> None:
     """The host comes back empty, and is treated as the manual says."""
     site, world = turn.site, turn.world
-    may_lose_server = len(site.servers) > 1 and all(server.is_member for server in site.servers)
+    may_lose_server = len(site.servers) > 1 and not site.has_stand_by and all(server.is_member for server in site.servers)
     hosts = [host for host in members(turn) if may_lose_server or host not in site.servers]
     with turn.take([host for host in hosts if has_no_drain(host)]) as host, host_fault(world, [host]):
         turn.tell(f"{host.name} loses its disk")
         host.power_off()
         host.is_member = False
+        world.history.writes.append(Write((site.name, "vote", host.name), ANY, world.now))
         await turn.hold()
         shutil.rmtree(host.folder / "data")
         (host.folder / "token").unlink(missing_ok=True)
         host.power_on()
         if world.has("invited") and host in site.servers:
-            await fleet.remove(lambda: fleet.find_console(site).roster("servers", "remove", host.name, "--yes"))
-        if world.has("invited") or host not in site.servers:
+            await fleet.remove(lambda: remove_server(host))
+        elif host not in site.servers:
             await fleet.remove(lambda: fleet.find_console(site).roster("members", "revoke", host.name))
         await fleet.join(host)
         for instance in host.instances:
@@ -292,7 +364,7 @@ def names_of(hosts: Sequence[Host]) -> list[str]:
     return [host.name for host in hosts]
 
 
-def both_ways(one: Sequence[Host], other: Sequence[Host], **how: float) -> list[Rule]:
+def both_ways(one: Sequence[Host], other: Sequence[Host], **how: Any) -> list[Rule]:
     return [Rule(names_of(one), names_of(other), **how), Rule(names_of(other), names_of(one), **how)]
 
 
@@ -364,26 +436,15 @@ async def port_blocked(turn: Turn) -> None:
         instance.changed = world.now
 
 
+async def open_few_ports(turn: Turn, hosts: list[Host], ports: list[int]) -> None:
+    turn.tell(f"a firewall in front of {' '.join(names_of(hosts))} opens only the ports {ports}")
+    others = [host for host in turn.world.hosts if host not in hosts]
+    await disturb(turn, [Rule(names_of(others), names_of(hosts), is_firewall=True, open_ports=ports)], hosts)
+
+
 @step()
 async def few_ports_open(turn: Turn) -> None:
-    """A new firewall in front of a host, or of a site, lets only some ports through."""
-    world = turn.world
-    hosts = turn.choose([[turn.choose(turn.site.hosts)], *[turn.site.hosts] * (len(world.sites) > 1)])
-    ports = turn.chance.sample([CORE_PORT, PEER_PORT, *fleet.PORTS.values()], turn.chance.randint(1, 4))
-    turn.tell(f"a firewall in front of {' '.join(names_of(hosts))} opens only the ports {ports}")
-    await disturb(turn, [Rule(names_of([host for host in world.hosts if host not in hosts]), names_of(hosts), is_firewall=True, open_ports=ports)], hosts)
-
-
-@step("sites")
-async def wan_cut(turn: Turn) -> None:
-    """Of one server, or of the whole site."""
-    world = turn.world
-    hosts = turn.choose([[turn.choose(turn.site.servers)], turn.site.hosts])
-    turn.tell(f"{' '.join(names_of(hosts))} lose the WAN")
-    with world.fault("site", None):
-        turn.site.links_changed = world.now
-        await hold_rules(turn, both_ways(hosts, [host for host in world.hosts if host.site is not turn.site]))
-        turn.site.links_changed = world.now
+    await open_few_ports(turn, [turn.choose(turn.site.hosts)], turn.chance.sample([CORE_PORT, PEER_PORT, *fleet.PORTS.values()], turn.chance.randint(1, 4)))
 
 
 # --- Container engines, Kubernetes and Consul -------------------------------------------------------------------------------------

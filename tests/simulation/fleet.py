@@ -7,7 +7,8 @@ from collections.abc import Awaitable, Callable
 
 import outside
 import truth
-from clients import Client, contend_for_lock, watch_status
+from clients import Client, contend_for_lock
+from comparisons import watch_active_site, watch_primary, watch_status
 from outage_judge import Alert
 from simulator import Result
 from world import Host, Instance, Site, World
@@ -18,6 +19,7 @@ PORTS = {"web": 8081, "api": 8082, "db": 8083, "solo": 8084, "new": 8085, "far":
 PROGRAM = "/bin/true"
 UPSTREAMS = ("upstreams\n{{#services}}{{#instances}}{{^draining}}{{name}} {{address}} {{port}} {{#backup}}backup{{/backup}}\n"
              "{{/draining}}{{/instances}}{{/services}}")
+RECOVERY = 30  # seconds for which a job waits for the services of a host
 NOT_FOUND = 4
 DONE = Result(0, "", "")
 Run = Callable[..., Awaitable[Result]]  # runs a command on a host
@@ -35,7 +37,7 @@ def write_settings(host: Host) -> None:
         http.listen = ["unix:{folder}/http.sock"]
         dns = {{ name_links = false, ttl = "{settings.ttl}s" }}
         coord.session_timeout = "{settings.session}s"
-        command = [{{ name = "restart", run = ["{PROGRAM}", "restart", "{{service}}"], params = {{ service = "[a-z]+" }}, recovery = "30s" }}]
+        command = [{{ name = "restart", run = ["{PROGRAM}", "restart", "{{service}}"], params = {{ service = "[a-z]+" }}, recovery = "{RECOVERY}s" }}]
         """
     if not world.has("invited"):
         role = f'secret_file = "{folder}/secret"' if host in site.servers else f'token_file = "{folder}/token"'
@@ -54,6 +56,7 @@ def write_settings(host: Host) -> None:
         text += f'files = [{{ set = "web", services = ["web"], into = {{ "web.conf" = "{folder}/web.conf" }}, reload = ["{PROGRAM}", "restart", "web"] }}]\n'
     text += "".join(source.configure(host) for source in site.sources if host in source.followers)
     text += "".join(declare(instance) for instance in host.instances if instance.service in ("web", "db", "solo", "far"))
+    text += "".join(f'[[service]]\nname = "{name}"\nport = {port}\n' for name, port, _ in host.quiet_services)
     (folder / "roster.toml").write_text(text)
 
 
@@ -62,7 +65,8 @@ def declare(instance: Instance) -> str:
     times = f'interval = "{half}s", timeout = "{half}s"'
     checks = {"http": f'{{ http = "http://127.0.0.1:{instance.port}/", {times} }}', "": "",
               "role": f'{{ tcp = ":{instance.port}", {times} }}, {{ args = ["{PROGRAM}", "role"], tag = "primary", {times} }}'}
-    return f'[[service]]\nname = "{instance.service}"\nid = "{instance.id}"\nport = {instance.port}\ncheck = [{checks[instance.check]}]\n'
+    meta = 'meta.dns-none-healthy = "all"\n' * truth.answers_with_unhealthy(instance)
+    return f'[[service]]\nname = "{instance.service}"\nid = "{instance.id}"\nport = {instance.port}\n{meta}check = [{checks[instance.check]}]\n'
 
 
 async def persist(attempt: Callable[[], Awaitable[Result]], pause: float = 3) -> Result:
@@ -157,6 +161,8 @@ def lay_out_site(world: World, name: str, hosts: int, servers: int) -> Site:
     for service, count, check in services:
         for number, host in enumerate(chance.sample(site.hosts, min(count, hosts))):
             Instance(host, service, PORTS[service], check).is_primary = check == "role" and number == 0
+    for port in range(9000, 9020) if world.has("many-services") else []:
+        chance.choice(site.hosts).quiet_services.append((f"quiet{port}", port, world.simulator.add_receiver(lambda *_: None)))
     site.sources = [kind(world, site) for feature, kind in outside.SOURCES.items() if world.has(feature) and site is world.sites[0]]
     return site
 
@@ -183,6 +189,15 @@ async def start_site(world: World, site: Site) -> None:
     for service in dict.fromkeys(instance.service for instance in instances) if world.has("expect") else []:
         count = sum(instance.service == service for instance in instances)
         await persist(lambda: site.servers[0].roster("expect", service, str(count)))
+    if world.has("files"):
+        await persist(lambda: site.servers[0].roster("files", "push", "web", write_version(site.servers[0], 0)))
+
+
+def write_version(host: Host, number: int) -> str:
+    """Returns the path of a new web.conf."""
+    (host.folder / str(number)).mkdir(exist_ok=True)
+    (host.folder / f"{number}/web.conf").write_text(f"version {number}")
+    return str(host.folder / f"{number}/web.conf")
 
 
 async def start_balancer(host: Host) -> None:
@@ -226,6 +241,10 @@ async def set_up(world: World) -> None:
             start_clients(site, service)
         for host in site.hosts[-3:] if world.has("locks") else []:
             world.simulator.spawn(contend_for_lock(host))
+        if world.has("primary") and site.rules:
+            world.simulator.spawn(watch_primary(site.client_hosts[0]))
+        if site.rules and site is not world.sites[0]:
+            world.simulator.spawn(watch_active_site(site.client_hosts[0]))
         world.simulator.spawn(watch_status(world, site))
 
 
@@ -249,7 +268,7 @@ async def tell_role(host: Host, _args: list[str], _given: str) -> Result:
 
 
 async def reload_balancer(host: Host, _args: list[str], _given: str) -> Result:
-    if not host.has_balancer:
+    if not host.has_balancer or host.do_programs_fail:
         return Result(1, "the balancer does not run", "")
     lines = [line.split() for line in (host.folder / "upstreams").read_text().splitlines()[1:]]
     host.upstreams = {}
@@ -261,7 +280,9 @@ async def reload_balancer(host: Host, _args: list[str], _given: str) -> Result:
 
 async def restart_service(host: Host, args: list[str], _given: str) -> Result:
     """Like `systemctl restart`, it returns before the program listens. A program that has a fault keeps it."""
-    world = host.world
+    world, host.job_until = host.world, host.world.now + RECOVERY + 5
+    if host.do_programs_fail:
+        return Result(1, "the unit is not installed", "")
 
     def finish(instance: Instance) -> None:
         instance.is_taken = False

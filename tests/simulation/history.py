@@ -8,10 +8,11 @@ import tempfile
 from typing import NamedTuple
 
 import commands
-import faults  # noqa: F401  (It adds its kinds of steps.)
+import faults  # noqa: F401  (It adds its kinds of steps, and so does `sites`.)
 import fleet
+import sites  # noqa: F401
 import truth
-from clients import compare_answers, compare_voters, read_status
+from comparisons import compare_answers, compare_voters, read_status
 from outage_judge import Fault, Violation, describe_overview, describe_requests, failures, judge, outages
 from plan import Plan, Step
 from simulator import Crash, Simulator

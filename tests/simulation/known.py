@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, LOST_WRITE, NO_ALERT, UNTRUE, Violation
+from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, LOST_WRITE, NO_ALERT, REPEATED_ALERT, TWO_PRIMARIES, UNTRUE, Violation
 
 
 class Known(NamedTuple):
@@ -23,17 +23,45 @@ KNOWN = [
     Known("A clone takes the name, the traffic and the jobs of its original (issue 70).", OUTAGES | {UNTRUE, FALSE_ALARM}, {"a clone runs"}),
     Known("A host that has given up a held instance does not name its service while the master still holds it (issue 70).", {GREEN_OUTAGE, NO_ALERT},
           {"event:down", "may be held"}),
-    Known("An instance that flaps raises no alert (issue 70).", {NO_ALERT}, {"step:program_flaps"}),
+    Known("An instance that flaps raises no alert, or many (issue 70).", {NO_ALERT, REPEATED_ALERT}, {"step:program_flaps"}),
+    Known("With dns-none-healthy, a service whose instances all fail is said to work (issue 70).", {UNTRUE}, {"none-healthy"}),
+    Known("A service without a primary is said to work (issue 70).", {UNTRUE}, {"no primary"}),
+    Known("After a restore, a service that is younger than the backup loses its virtual address (issue 70).", OUTAGES,
+          {"a backup was restored", "added service", "virtual name", "no target"}),
+    Known("The gate counts an instance that clients cannot reach (issue 70).", {LOST_REQUEST}, {"hurt by a drain", "has target"}),
     Known("A source that suddenly lists nothing empties the answers, in silence (issue 71).", OUTAGES | {UNTRUE}, {"step:source_empty", "has source"}),
     Known("A server that cannot reach the leader loses its instances and its answers go stale, though it reaches a third one (issue 71).",
           OUTAGES | {UNTRUE}, {"servers apart"}),
-    Known("An agent stays with a server whose disk is full, and publishes no change, though the others have room (issue 71).",
-          OUTAGES | {UNTRUE, FALSE_ALARM}, {"a server is full"}),
     Known(STAYS_HELD, {UNTRUE}, {"deregistered"}),
     Known(STAYS_HELD, {FALSE_ALARM}, {"an instance was deregistered", "problem:service"}),
-    Known("A host whose disk is full is locked out by two replacements of the authority (issue 69).", OUTAGES | {UNTRUE, FALSE_ALARM},
-          {"two new authorities", "a disk was full"}),
-    Known("A restore takes back later drains and their ends (issue 71).", {LOST_WRITE}, {"step:restore", "key:drain"}),
+    Known("A restore takes back later drains and their ends (issue 71).", {LOST_WRITE}, {"changed since a backup", "key:drain"}),
+    Known("A site without power is only stale while one of its external instances answers (issue 72).", {LONG_OUTAGE}, {"event:site", "external instances"}),
+    Known("A living site is lost behind a firewall that opens few ports, and each site uses its own instance (issue 72).", {UNTRUE},
+          {"active site", "step:site_firewall"}),
+    Known("During fail-back, the name of a primary leads to two sites (issue 72).", {TWO_PRIMARIES}, {"two sites"}),
+    Known("A copy of a site takes its link (issue 72).", OUTAGES | {UNTRUE}, {"a copy of a site runs", "other site"}),
+    Known("A link stays down if one server lacks the WAN, though others have it (issue 72).", OUTAGES | {UNTRUE}, {"a server lacks the WAN", "other site"}),
+    Known("`roster drain --site` does not name the other sites that it leaves without an instance (issue 72).", {LOST_REQUEST},
+          {"hurt by a drain", "no target"}),
+    Known("`roster drain --site` succeeds while the bridge still exports its instances to Consul (issue 72).", {UNTRUE}, {"drained site"}),
+    Known("Stopping services in a drained site raises alerts (issue 72).", {FALSE_ALARM}, {"stopped in a drained site", "name:web"}),
+]
+
+# The same issues name these faults too. They need neither systemd nor a real kernel, but no step causes them, or no rule notices them.
+UNDETECTED = [
+    "Open connections hang at a frozen program (issue 70).",
+    "`roster drain` is refused without a majority (issue 70).",
+    "A virtual name cannot have a tag (issue 70).",
+    "A program that has died of a new key of `roster run --env` is only deregistered (issue 70).",
+    "A revoked host says only that the core is unreachable (issue 70).",
+    "One fault raises an alert for each client's host (issue 70).",
+    "After a restore, instances that are younger than the backup leave the answers (issue 71).",
+    "One entry of the tree can end all agents (issue 71).",
+    "A site whose link is down ignores the --until of another site's drain (issue 72).",
+    "`roster bridge remove` deletes the only instance of a host that has not moved (issue 72).",
+    "`roster import consul --overwrite` brings deleted keys and tokens back (issue 72).",
+    "An imported policy applies to the wrong datacenter (issue 72).",
+    "Names of nodes and of other datacenters do not cross the bridge (issue 72).",
 ]
 
 

@@ -8,7 +8,9 @@ from guarantees import Settings
 
 # fleet.py sets each feature up.
 FEATURES = ("virtual", "connections", "balancer", "kept", "primary", "expect", "alerts", "asked", "invited", "locks", "containers", "kubernetes",
-            "consul", "failover")
+            "consul", "failover", "files", "none-healthy", "many-services")
+# Operators go on with this work while something is broken.
+ROUTINE = ("register", "drain", "job", "push", "restart_agents")
 
 
 class Step(NamedTuple):
@@ -35,22 +37,37 @@ def choose_part(chance: random.Random, things: Sequence[str], share: float) -> l
     return [thing for thing in things if chance.random() < share]
 
 
+def choose_duration(chance: random.Random) -> float | None:
+    lasts = chance.choices((chance.uniform(0.1, 3), chance.uniform(3, 20), chance.uniform(20, 90), None), (2, 2, 5, 1))[0]
+    return lasts and round(lasts, 2)
+
+
+def choose_steps(chance: random.Random, kinds: Sequence[str]) -> tuple[Step, ...]:
+    chosen, at = [], 0.0
+    for _ in range(chance.randint(4, 12)):
+        at += chance.choice((chance.uniform(0, 1), chance.uniform(1, 10), chance.uniform(10, 35)))
+        lasts = choose_duration(chance)
+        chosen.append((at, chance.choice(kinds), lasts))
+        if (lasts is None or lasts > 20) and chance.random() < 0.4:
+            chosen.append((at + chance.uniform(0, lasts or 60) * 0.7, chance.choice(ROUTINE), chance.uniform(1, 70)))
+    return tuple(Step(number, round(at, 2), kind, lasts and round(lasts, 2), chance.getrandbits(32))
+                 for number, (at, kind, lasts) in enumerate(sorted(chosen, key=lambda each: each[0]), 1))
+
+
 def make_plan(seed: int, needs: dict[str, set[str]]) -> Plan:
     """`needs` has the kinds of steps. Each needs one of its features, or "sites", unless its set is empty."""
     chance = random.Random(seed)
     count = chance.choices((1, 2, 3), (12, 6, 1))[0]
     # Many small fleets find more than a few large ones.
-    largest = chance.choices((5, 10, 50 // count), (70, 27, 3))[0]
+    largest = chance.choices((5, 10, 50 // count), (80, 18, 2))[0]
     sizes = [chance.randint(1 if largest == 5 else largest // 2, largest) for _ in range(count)]
     sites = tuple((size, chance.choice([servers for servers in (1, 3, 3, 3, 3, 5) if servers <= size])) for size in sizes)
-    features = frozenset(choose_part(chance, FEATURES, chance.uniform(0.2, 0.8))) - ({"failover"} if count == 1 else set())
+    features = frozenset(choose_part(chance, FEATURES, chance.uniform(0.2, 0.8))) - {"failover"}
+    features |= {"failover"} if count > 1 and chance.random() < 0.8 else set()
     present = features | ({"sites"} if count > 1 else set())
-    possible = [kind for kind, needed in needs.items() if not needed or needed & present]
-    kinds = chance.sample(possible, chance.randint(2, 8))
-    steps, at = [], 0.0
-    for number in range(1, chance.randint(4, 12) + 1):
-        at += chance.choice((chance.uniform(0, 1), chance.uniform(1, 10), chance.uniform(10, 35)))
-        lasts = chance.choices((chance.uniform(0.1, 3), chance.uniform(3, 20), chance.uniform(20, 80), None), (2, 2, 5, 1))[0]
-        steps.append(Step(number, round(at, 2), chance.choice(kinds), lasts and round(lasts, 2), chance.getrandbits(32)))
+    # A kind that needs something is possible in fewer plans, so it has more weight in those.
+    weights = {kind: 3 if "sites" in needed else 2 if needed else 1 for kind, needed in needs.items() if not needed or needed & present}
+    kinds = chance.choices(list(weights), list(weights.values()), k=chance.randint(2, 8))
+    steps = choose_steps(chance, kinds)
     settings = Settings(check=chance.choice((2, 4)), session=chance.choice((10, 10, 6)), ttl=chance.choice((1, 1, 3)), wait=1.2, alerts_after=10)
-    return Plan(seed, sites, features, settings, tuple(steps))
+    return Plan(seed, sites, features, settings, steps)

@@ -11,6 +11,7 @@ import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
 
+from goals import list_goals
 from history import CRASH, Outcome, play
 from known import find_known
 from outage_judge import Violation
@@ -18,10 +19,25 @@ from plan import Plan, make_plan
 from steps import NEEDS
 
 PR_SET_PDEATHSIG = 1
+SKIPPED_MAX = 50_000  # seeds in a row that lack what is asked for
+STOPPING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+MISSED_SHOWN = 40
 
 
 def plan_seed(seed: int) -> Plan:
     return make_plan(seed, NEEDS)
+
+
+def list_seeds(start: int, having: frozenset[str] = frozenset()) -> Iterator[int]:
+    """Yields the seeds whose plans have all of these kinds of steps and features."""
+    seed, last = start, start + SKIPPED_MAX
+    while seed < last:
+        plan = plan_seed(seed)
+        if having <= plan.features.union(step.kind for step in plan.steps):
+            yield seed
+            last = seed + SKIPPED_MAX
+        seed += 1
+    raise SystemExit(f"none of {SKIPPED_MAX} seeds in a row has {', '.join(sorted(having))}: ask for less")
 
 
 def list_new(outcome: Outcome) -> list[Violation]:
@@ -44,7 +60,7 @@ def shrink(plan: Plan, fails: Callable[[Plan], bool]) -> Plan:
             return plan
 
 
-def tell_failure(plan: Plan, outcome: Outcome, program: str) -> str:
+def tell_failure(plan: Plan, outcome: Outcome, program: str, command: str = "tests/simulate") -> str:
     """Returns the shortest story with a new violation of the same kind, and the command that repeats it."""
     first, outcomes = list_new(outcome)[0], {plan: outcome}
 
@@ -56,7 +72,7 @@ def tell_failure(plan: Plan, outcome: Outcome, program: str) -> str:
     begun = keep_steps(plan, (step.number for step in plan.steps if step.at < first.at))
     short = shrink(begun if fails(begun) else plan, fails)
     steps = ",".join(str(step.number) for step in short.steps) or "none"
-    return "\n".join([plan.describe(), *outcomes[short].story, f"To repeat it: tests/simulate --seed {plan.seed} --steps {steps} --trace"])
+    return "\n".join([plan.describe(), *outcomes[short].story, f"To repeat it: {command} --seed {plan.seed} --steps {steps} --trace"])
 
 
 def try_play(plan: Plan, program: str, log_level: str = "critical", until: float | None = None) -> Outcome:
@@ -67,10 +83,25 @@ def try_play(plan: Plan, program: str, log_level: str = "critical", until: float
         return Outcome([violation], set(), [violation.evidence], "", 0, 0, "")
 
 
-def take_processor(free: "multiprocessing.SimpleQueue[int]") -> None:
+def stop_worker(*_: object) -> None:
+    for number in STOPPING:  # A second signal must not interrupt the removal of its folder.
+        signal.signal(number, lambda *_: None)
+    raise SystemExit
+
+
+def start_worker(free: "multiprocessing.SimpleQueue[int]") -> None:
     """A simulator and its driver take turns, so they share one processor. A worker ends with its parent."""
     os.sched_setaffinity(0, {free.get()})
+    for number in STOPPING:
+        signal.signal(number, stop_worker)
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+
+
+def play_in_worker(seed: int, program: str) -> Outcome:
+    try:
+        return try_play(plan_seed(seed), program)
+    except SystemExit:
+        os._exit(1)  # The pool would keep it alive.
 
 
 def search(seeds: Iterable[int], program: str, seconds: float = float("inf")) -> Iterator[tuple[int, Outcome]]:
@@ -79,15 +110,19 @@ def search(seeds: Iterable[int], program: str, seconds: float = float("inf")) ->
     free = multiprocessing.SimpleQueue()
     for processor in os.sched_getaffinity(0):
         free.put(processor)
-    with concurrent.futures.ProcessPoolExecutor(workers, initializer=take_processor, initargs=[free]) as pool:
-        running: dict[concurrent.futures.Future[Outcome], int] = {}
-        while True:
-            while len(running) < workers and time.monotonic() < deadline and (seed := next(left, None)) is not None:
-                running[pool.submit(try_play, plan_seed(seed), program)] = seed
-            if not running:
-                return
-            for future in concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done:
-                yield running.pop(future), future.result()
+    running: dict[concurrent.futures.Future[Outcome], int] = {}
+    with concurrent.futures.ProcessPoolExecutor(workers, initializer=start_worker, initargs=[free]) as pool:
+        try:
+            while True:
+                while len(running) < workers and time.monotonic() < deadline and (seed := next(left, None)) is not None:
+                    running[pool.submit(play_in_worker, seed, program)] = seed
+                if not running:
+                    return
+                for future in concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done:
+                    yield running.pop(future), future.result()
+        finally:
+            for worker in multiprocessing.active_children() if running else []:
+                worker.terminate()
 
 
 @dataclasses.dataclass
@@ -106,7 +141,13 @@ class Totals:
         for text in set(map(find_known, outcome.violations)) - {""}:
             self.known[text].append(seed)
 
+    def list_missed(self) -> list[str]:
+        return sorted(list_goals() - self.reached)
+
     def describe(self) -> str:
         lines = [f"known, in {len(seeds)} seeds from {min(seeds)} on: {text}" for text, seeds in sorted(self.known.items())]
+        missed = self.list_missed()
+        named = ", ".join(missed) if len(missed) <= MISSED_SHOWN else f"{len(missed)} of {len(list_goals())} goals"
+        lines.append(f"never reached: {named}" if missed else "all goals were reached")
         failed = f"{len(self.failed)} failed: {' '.join(map(str, sorted(self.failed)))}" if self.failed else "none failed"
         return "\n".join([*lines, f"{self.seeds} seeds with {self.host_days:.1f} simulated host-days; {failed}"])

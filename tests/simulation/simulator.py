@@ -80,10 +80,13 @@ class Simulator(selectors.SelectSelector):
         with contextlib.suppress(BrokenPipeError):  # The missing reply tells of that.
             self.process.stdin.write(line + b"\n")
             self.process.stdin.flush()
-        if not select.select([self.process.stdout], [], [], PATIENCE)[0]:
-            raise Crash(f"a thread has not waited for {PATIENCE:g} real seconds")
-        if not (reply := self.process.stdout.readline()):
-            raise Crash(f"the simulator has ended with {self.process.wait()}: {self.read_log()[-3000:].strip()}")
+        reply = bytearray()
+        while not reply.endswith(b"\n"):
+            if not select.select([self.process.stdout], [], [], PATIENCE)[0]:
+                raise Crash(f"a thread has not waited for {PATIENCE:g} real seconds")
+            if not (piece := os.read(self.process.stdout.fileno(), 1 << 16)):
+                raise Crash(f"the simulator has ended with {self.process.wait()}: {self.read_log()[-3000:].strip()}")
+            reply += piece
         return json.loads(reply)
 
     def read_log(self) -> str:

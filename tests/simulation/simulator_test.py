@@ -1,24 +1,28 @@
 #!/usr/bin/python3
 """The simulator repeats itself, notices an agent that breaks its promise, and tells that in few steps. Faults that it has found stay mended."""
 
+import asyncio
 import os
 import pathlib
 import subprocess
+import time
 import unittest
 from unittest import mock
 
 import cases
+import faults
 import fleet
 import goals
 import outage_judge
 from guarantees import Settings
 from history import CRASH, play
 from plan import FEATURES, Plan, Step
-from search import list_new, plan_seed, shrink, tell_failure
+from search import list_new, list_seeds, plan_seed, shrink, tell_failure
 from steps import KINDS
 
 PROGRAM = os.environ["FLEET_SIMULATOR"]
 SIMULATE = pathlib.Path(__file__).resolve().parents[1] / "simulate"
+FULL = 1  # the seed of a step disk_full that leaves no byte
 
 
 def make(*steps, sites=((2, 1),), features=(), seed=1):
@@ -36,6 +40,10 @@ def always(manner):
     return mock.patch("commands.MANNERS", {manner: 1})
 
 
+def list_children(pid):
+    return subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, text=True, check=False).stdout.split()
+
+
 class Plans(unittest.TestCase):
     def test_seeds_choose_all_sizes_features_and_steps(self):
         plans = [plan_seed(seed) for seed in range(3000)]
@@ -46,6 +54,13 @@ class Plans(unittest.TestCase):
         self.assertEqual({feature for plan in plans for feature in plan.features}, set(FEATURES))
         self.assertEqual({step.kind for plan in plans for step in plan.steps}, set(KINDS))
         self.assertIn(None, {step.lasts for plan in plans for step in plan.steps})
+
+    def test_seeds_can_be_chosen_by_what_they_have(self):
+        chosen = next(list_seeds(1, frozenset({"restore", "virtual"})))
+        has_both = [seed for seed in range(1, chosen + 1)
+                    if "virtual" in plan_seed(seed).features and "restore" in {step.kind for step in plan_seed(seed).steps}]
+
+        self.assertEqual(has_both, [chosen])
 
     def test_shrinking_keeps_only_the_steps_that_are_needed(self):
         plan = make(*[("keys", at, 1, 0) for at in range(9)])
@@ -71,7 +86,7 @@ class Histories(unittest.TestCase):
 
     @only("faults", lambda instance: instance.service == "web")
     def test_agents_that_check_too_seldom_are_caught_and_the_story_has_only_the_cause(self):
-        plan = make(("keys", 1, 1, 0), ("program_fails", 3, 40, 0), ("expect", 4, 1, 0))
+        plan = make(("keys", 1, 1, 0), ("program_fails", 3, 40, 0), ("set_number", 4, 1, 0))
         declare = fleet.declare
         with mock.patch("fleet.declare", lambda instance: declare(instance).replace('interval = "1s"', 'interval = "5m"')):
             outcome = play(plan, PROGRAM)
@@ -113,6 +128,47 @@ class Mended(unittest.TestCase):
         with mock.patch("faults.members", lambda turn: turn.site.hosts[1:]):
             self.assert_holds(make(("power_loss", 1, 30, 0), ("new_authority", 2, 1, 0), ("new_authority", 15, 1, 0)), "step power_loss")
 
+    @always("once")
+    def test_a_host_with_a_full_disk_outlasts_two_replacements_of_the_authority(self):
+        with mock.patch("faults.members", lambda turn: turn.site.hosts[1:]):
+            plan = make(("disk_full", 1, 55, FULL), ("new_authority", 10, 1, 0), ("new_authority", 40, 1, 0), features=["invited"], seed=2)
+            self.assert_holds(plan, "problem catalog_not_saved")
+
+    @only("faults", lambda instance: instance.host not in instance.host.site.servers)
+    def test_agents_leave_a_server_whose_disk_is_full(self):
+        with mock.patch("faults.members", lambda turn: turn.site.servers[1:2]):
+            plan = make(("disk_full", 1, 50, FULL), *(("program_ends", 5, 30, own) for own in range(3)), sites=((6, 3),), features=["invited"])
+            self.assert_holds(plan, "problem disk_full")
+
+    def test_a_revocation_that_its_server_has_not_finished_can_be_repeated(self):
+        async def revoke(turn):
+            server, host = turn.site.hosts
+            with faults.host_fault(turn.world, [server, host]):
+                host.is_member = False
+                turn.world.simulator.loop.call_later(0.5, server.kill_agent)
+                await server.roster("members", "revoke", host.name)
+                server.start_agent()
+                turn.world.compare("the second command succeeds", await fleet.remove(lambda: server.roster("members", "revoke", host.name)), True)
+                await fleet.join_again(host)
+
+        with mock.patch.dict(KINDS, revoke=revoke):
+            self.assert_holds(make(("revoke", 1, 1, 0), features=["invited"]))
+
+    def test_a_revoked_host_cannot_join_while_the_server_of_its_token_is_away(self):
+        async def revoke(turn):
+            first, second, _, host = turn.site.hosts
+            with faults.host_fault(turn.world, [first, host]):
+                host.is_member = False
+                await second.roster("members", "revoke", host.name)
+                first.power_off()
+                await asyncio.sleep(5)
+                turn.world.compare("the exit code of join", (await host.roster("join", host.token)).code, 1)
+                first.power_on()
+                await fleet.join_again(host)
+
+        with mock.patch.dict(KINDS, revoke=revoke):
+            self.assert_holds(make(("revoke", 1, 1, 0), sites=((4, 3),), features=["invited"]))
+
     def test_a_connection_to_a_lost_site_is_closed(self):
         self.assert_holds(make(("wan_cut", 30, 70, 0), sites=((1, 1), (1, 1)), features=["failover", "connections"]), "step wan_cut")
 
@@ -127,9 +183,20 @@ class Command(unittest.TestCase):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         self.assertIn(play(plan_seed(1)._replace(steps=()), PROGRAM).checksum, done.stdout)
 
+    def test_sigterm_ends_a_search_with_its_workers(self):
+        with subprocess.Popen([SIMULATE, "--program", PROGRAM, "--start", "1", "--minutes", "60"], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
+            run.stdout.readline()
+            while not any(map(list_children, list_children(run.pid))):  # until a worker has started a simulator
+                time.sleep(0.01)
+            run.terminate()
+            run.communicate()  # Workers would keep the pipes open.
+
+        self.assertEqual(run.returncode, 130)
+
     def test_it_refuses_wrong_arguments(self):
         for arguments in (["--seed", "-1"], ["--seed", "x"], ["--seed", "1", "--steps", "99"], ["--trace"], ["--minutes", "0"], ["--minutes", "nan"],
-                          ["--seed", "1", "--minutes", "1"], ["asan"], ["--program", "/nowhere"]):
+                          ["--seed", "1", "--minutes", "1"], ["asan"], ["--program", "/nowhere"],
+                          ["--program", "/bin/true"], ["--having", "restor"], ["--seed", "1", "--having", "restore"]):
             with self.subTest(arguments):
                 self.assertEqual(self.simulate(*arguments).returncode, 2)
 

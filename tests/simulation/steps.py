@@ -7,7 +7,7 @@ import random
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from typing import TypeVar
 
-from plan import Step
+from plan import FEATURES, Step
 from world import Host, Instance, World
 
 Thing = TypeVar("Thing")
@@ -30,6 +30,8 @@ class Turn:
     def choose(self, things: Sequence[Thing]) -> Thing:
         if not things:
             raise Impossible
+        if isinstance(things[0], Host | Instance) and self.chance.random() < 0.5:
+            things = [thing for thing in things if self.world.is_in_focus(thing)] or things
         return things[int(self.chance.random() * len(things))]
 
     @contextlib.contextmanager
@@ -62,6 +64,8 @@ NEEDS: dict[str, set[str]] = {}
 
 def step(*needs: str) -> Callable[[Play], Play]:
     """Makes a function a kind of step. A plan has it only with one of these features, or with several "sites"."""
+    assert set(needs) <= {*FEATURES, "sites"}, f"{needs} are not all features"
+
     def add(play: Play) -> Play:
         KINDS[play.__name__], NEEDS[play.__name__] = play, set(needs)
         return play

@@ -2,7 +2,9 @@
 
 import itertools
 import math
+from collections.abc import Callable, Iterable
 
+from guarantees import is_seen
 from outage_judge import Fault, Request
 from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
 
@@ -25,7 +27,7 @@ def loses_packets(host: Host) -> bool:
 def find_majority(site: Site) -> list[Host]:
     """Returns the servers that are in a working majority."""
     working = [host for host in site.servers if host.has_agent and host.free_bytes == DISK]
-    groups = itertools.combinations(working, len(site.servers) // 2 + 1)
+    groups = itertools.combinations(working, len(site.servers) // 2 + 1 + site.has_stand_by)
     linked = [group for group in groups if all(reaches(one, other, PEER_PORT) for one, other in itertools.permutations(group, 2))]
     return [host for host in working if any(host in group for group in linked)]
 
@@ -47,7 +49,8 @@ def is_cut_off(host: Host) -> bool:
 def note_cores(world: World) -> None:
     """While a site has no majority, anything may be reported."""
     for site in world.sites:
-        world.note("a server is full", site, len(site.hosts) > len(site.servers) > 1 and any(server.free_bytes < DISK for server in site.servers))
+        world.note("a server lacks the WAN", site, not all(reaches(one, other, CORE_PORT) and reaches(other, one, CORE_PORT) for each in site.links
+                                                           if are_connected(site, each) for one in find_majority(site) for other in find_majority(each)))
         world.note("servers apart", site, not all(reaches(one, other, PEER_PORT) for one, other in itertools.permutations(find_majority(site), 2)))
         if not find_majority(site) and site.without_core is None:
             site.without_core = Fault("returned", world.now)
@@ -68,8 +71,17 @@ def is_settled(host: Host) -> bool:
     return host.world.now > find_recovery(host) and has_core(host)
 
 
-def are_connected(one: Site, other: Site) -> bool:
-    return any(reaches(a, b, CORE_PORT) and reaches(b, a, CORE_PORT) for a in find_majority(one) for b in find_majority(other))
+def are_connected(one: Site, other: Site, directions: Callable[[Iterable[bool]], bool] = all) -> bool:
+    """Only one site dials. So they are connected for certain if `all` directions work, and perhaps if `any` does."""
+    return any(directions((reaches(a, b, CORE_PORT), reaches(b, a, CORE_PORT))) for a in find_majority(one) for b in find_majority(other))
+
+
+def are_linked(one: Site, other: Site) -> bool:
+    return bool(one.links.get(other) and other.links.get(one))
+
+
+def answers_with_unhealthy(instance: Instance) -> bool:
+    return instance.service == "web" and instance.host.world.has("none-healthy")
 
 
 def publishers(instance: Instance) -> list[Host]:
@@ -88,10 +100,11 @@ def is_expected(instance: Instance, client: Host) -> bool:
     site, world = instance.host.site, client.world
     if not (instance.state == "serving" and instance.is_registered and instance.is_drained is False and instance.host.is_up and not instance.is_copy):
         return False
-    if instance.check == "role" and not instance.is_primary:
+    may_lack_files = instance.service == "web" and instance.host.do_programs_fail
+    if may_lack_files or instance.check == "role" and not instance.is_primary:
         return False
-    if site is not client.site and not (client.site.rules.get(instance.service) and client.site.links.get(site) and site.links.get(client.site)
-                                        and site.is_drained is False and are_connected(site, client.site)):
+    if site is not client.site and not (client.site.rules.get(instance.service) and are_linked(site, client.site) and site.is_drained is False
+                                        and are_connected(site, client.site)):
         return False
     served = instance.served.get(client, -math.inf)
     is_known = served > max(instance.changed, instance.host.changed if instance.host.has_left else 0)
@@ -112,12 +125,16 @@ def find_defect(instance: Instance, client: Host) -> str:
     host = instance.host
     is_followed = is_published(instance) if instance.source else not is_cut_off(host)
     if host.site is not client.site and not are_connected(host.site, client.site):
+        if are_connected(host.site, client.site, any):
+            return "unchecked"
         return "site" if not any(each.is_up and reaches(client, each, 0) for each in host.site.hosts) else "source"
     if not reaches(client, host, instance.port):
         is_gone = is_cut_off(host) if host in host.site.hosts else not host.is_up
         return "lost" if is_gone else "unreachable" if is_published(instance) else "unchecked"
     if instance.state == "serving":
         return "role" if instance.check == "role" and not instance.is_primary else ""
+    if instance.state == "local":
+        return "setup" if is_followed and client is not host else "unchecked"
     if instance.state != "ended" and (instance.check not in ("http", "role") or not is_followed):
         return "unchecked"
     if instance.source and (instance.source.state or not is_followed):
@@ -143,7 +160,20 @@ def may_be_answered(instance: Instance | None, address: str, client: Host) -> bo
     if instance.host.site is not client.site and not (are_connected(instance.host.site, client.site) and instance.host.site.links.get(client.site)):
         return True
     is_withdrawn = instance.host.address != address or instance.is_drained or instance.is_registered is False or instance.host.is_revoked
+    if answers_with_unhealthy(instance) and not is_withdrawn and not any(
+            is_expected(other, client) for other in client.world.instances if other.service == instance.service and other.host.site is instance.host.site):
+        return True
     return not is_withdrawn and find_defect(instance, client) not in ("ended", "ill", "role", "lost")
+
+
+def find_undisturbed(instance: Instance, client: Host) -> float:
+    """Returns since when the client's site has reached this instance of another site, which has served all the time. Infinity if it does not now."""
+    world, site, other = client.world, client.site, instance.host.site
+    is_linked = site.rules.get(instance.service) and not site.has_changed_order and other.is_drained is False and are_linked(site, other)
+    is_reached = all(reaches(host, instance.host, instance.port) for host in [client, *site.servers]) and not any(map(loses_packets, world.hosts))
+    if not (is_linked and is_reached and has_core(client) and has_core(instance.host) and is_expected(instance, instance.host)):
+        return math.inf
+    return max(instance.changed, instance.host.changed, client.changed, *(max(each.links_changed, each.core_changed) for each in (site, other)))
 
 
 def is_out_on_purpose(instance: Instance) -> bool:
@@ -170,6 +200,8 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     if any(instance.host.site is not site for instance in living + ([target] if target else [])):
         recovery = max(recovery, *(each.links_changed + world.plan.settings.time("site", "virtual") for each in world.sites))
     event = find_event(request, client, peer, concerned, bool(living))
+    if request.way == "balancer" and client.do_programs_fail and is_seen(event, request.way):
+        event = "setup"
     if event in ("unreachable", "source") and target:
         living = [instance for instance in living if instance.host.site is target.host.site]
     if target and event != "returned":
@@ -179,22 +211,47 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
         if target.first_missed.get(client, -1) < max(target.changed, target.host.changed, client.changed, *(each.links_changed for each in world.sites)):
             target.first_missed[client] = request.ended
         since = max(since, target.first_missed[client])
-    on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned))
+    since = max(since, recovery)
+    if event == "role" and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored)):
+        since = target.changed if client is not target.host else since  # Nothing excuses that a host gives back a role which it has seen end.
+    is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
+    on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned)) or any(world.now < each.host.job_until for each in concerned)
     is_young = not world.has("expect") and event in ("down", "lost")
-    facts = {"no core"} if not all(map(has_core, [client, *(publishers(target) if target else [])[:1]])) else set()
-    facts |= {"no target"} if not target else {"has target", "other site" if target.host.site is not site else "own site"}
+    facts = {"no core"} if not has_core(client) or (target and event != "site" and not find_majority(target.host.site)) else set()
+    facts |= {"has target" if target else "no target"}
+    facts |= {"other site"} if any(instance.host.site is not site for instance in ([target] if target else living)) else set()
+    facts |= {"external instances"} if target and any(each.host not in each.host.site.hosts for each in world.instances
+                                                     if each.host.site is target.host.site and each.source) else set()
     facts |= {"may be held"} if any(each.state == "serving" and each.host.is_up and not is_published(each) for each in concerned) else set()
     facts |= {"has source"} if any(instance.source for instance in concerned) else set()
     facts |= {"reset"} if target and any(rule.resets and blocks(rule, client, target.host, target.port) for rule in world.rules) else set()
+    facts |= {"added service"} if request.service == "new" else set()
+    facts |= {"virtual name"} if request.way in ("virtual", "connection") else set()
+    facts |= {"hurt by a drain"} if is_hurt else set()
     facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
     told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()
     told_by |= {host.node for instance in concerned if instance.source for host in publishers(instance)}
     told_by |= {each.name for each in world.sites if any(instance.host.site is each is not site for instance in concerned)}
+    if event == "ill" and request.way == "connection":  # The instance has left the answers, so only its own site has a problem.
+        site = target.host.site
     return request._replace(
-        event=event, since=max(since, recovery), has_instance=bool(living) or event == "planned" and not target, also_told_by=frozenset(told_by),
+        event="planned" if is_hurt else event, since=since, has_instance=bool(living) or is_hurt or event == "planned" and not target,
+        also_told_by=frozenset(told_by),
         sections=("Wrong", *(["OnPurpose"] if on_purpose and event != "agent" else []), *(["Notices"] if is_young else [])),
         can_alert=world.has("alerts") and world.now > find_recovery(*site.servers) and len(find_majority(site)) == len(site.servers),
         site=site.name, facts=world.facts() | facts)
+
+
+def is_hurt_by_drain(request: Request, client: Host, target: Instance | None, concerned: list[Instance]) -> bool:
+    """Whether a drain without a warning has taken the last instance that this client reaches, although Roster knew that."""
+    world = client.world
+    within_reach = [instance for instance in concerned if reaches(client, instance.host, instance.port)]
+    if not target:
+        return any(instance.host.site is not client.site and instance.host.site.is_drained_safely and instance.state == "serving"
+                   and find_age(instance) < world.now and are_linked(client.site, instance.host.site) for instance in within_reach)
+    noticed = target.first_missed.get(client, math.inf) + world.plan.settings.time("unreachable", "status")
+    return (request.way == "virtual" and find_defect(target, client) == "unreachable"
+            and any(instance.is_drained and (instance.stopped_on_purpose or 0) > noticed for instance in within_reach))
 
 
 def find_age(instance: Instance) -> float:
@@ -219,7 +276,8 @@ def find_event(request: Request, client: Host, peer: tuple[str, int] | None, con
     began = max((instance.stopped_on_purpose or -math.inf for instance in concerned if instance.host.site is client.site), default=-math.inf)
     others = [instance for instance in concerned if instance.stopped_on_purpose is None and instance.host.site is client.site]
     is_known = all(find_age(instance) < began for instance in others) and world.plan.settings.time("returned", "virtual") + client.site.core_changed < began
-    is_several = sum(instance.host.site is client.site and bool(instance.is_registered) and instance.host.is_member for instance in concerned) > 1
+    is_several = sum(instance.host.site is client.site and bool(instance.is_registered) and instance.host.is_member and not instance.host.has_left
+                     for instance in concerned) > 1
     if is_known and is_several:
         return "planned"
     return "unchecked" if not any(instance.is_registered for instance in concerned) else "down"

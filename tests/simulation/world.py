@@ -28,14 +28,18 @@ class Site:
         self.client_hosts: list[Host] = []
         self.sources: list[Any] = []  # of outside.py
         self.addresses = (f"10.0.{number}.{last}" for last in range(1, 255))
+        self.has_stand_by = False  # One of its servers may have no vote.
         self.core_changed = 0.0  # when something last happened to a server
         self.without_core: Fault | None = None
         # Commands change these. None: the operator cannot know whether the last one has worked.
         self.links: dict[Site, bool | None] = {}
         self.rules: dict[str, bool | None] = {}  # of failover, by service
+        self.has_changed_order = False  # of the rule for solo
         self.is_drained: bool | None = False
+        self.is_drained_safely = False  # The command has not warned.
         self.links_changed = 0.0
         self.restored: list[tuple[float, float]] = []  # the times in which a backup was restored
+        self.taken_back: set[tuple[str, ...]] = set()  # the keys that were written after such a backup
 
 
 class Host:
@@ -55,7 +59,10 @@ class Host:
         self.is_taken = False  # by a step, so that no other one changes its power or its agent
         self.changed = self.recovered = world.now
         self.upstreams: dict[str, list[tuple[str, int]]] = {}  # of its balancer
+        self.quiet_services: list[tuple[str, int, int]] = []  # They have no client and no fault: the name, the port and the listener of each.
         self.has_balancer = False  # that runs
+        self.job_until = 0.0  # Until then, a job may keep all its services out on purpose.
+        self.do_programs_fail = False  # those that its agent starts to reload or restart something
         world.hosts.append(self)
         self.apply()
 
@@ -77,6 +84,8 @@ class Host:
                                   clock_error=self.clock_error, free_bytes=self.free_bytes)
         for instance in self.instances:
             instance.apply()
+        for _, port, listener in self.quiet_services:
+            self.world.simulator.call("listen" if self.is_on else "close", id=listener, host=self.name, port=port, responses={"/": ""})
 
     def start_agent(self) -> None:
         self.has_left = False
@@ -165,7 +174,7 @@ class Host:
 
 
 class Instance:
-    """A program that serves HTTP. Its state is "serving", "ended", "hung", or "failing" with status 503."""
+    """A program that serves HTTP. Its state is "serving", "ended", "hung", "failing" with status 503, or "local" if it listens only on loopback."""
 
     def __init__(self, host: Host, service: str, port: int, check: str = "", source: Any = None) -> None:
         self.host, self.service, self.port, self.source = host, service, port, source
@@ -180,6 +189,7 @@ class Instance:
         self.restarts = 0
         self.changed = host.world.now
         self.served: dict[Host, float] = {}  # when it has last served a client of each host
+        self.left_out: dict[Host, float] = {}  # when the name of its role last lacked it on each host
         self.first_missed: dict[Host, float] = {}  # when the clients of each host have begun to fail at it
         self.listener = host.world.simulator.add_receiver(lambda *_: None)
         host.world.instances.append(self)
@@ -194,11 +204,13 @@ class Instance:
             body = f"{self.service} {'primary' if self.is_primary else 'any'}"
             response = f"HTTP/1.1 {status}\r\nContent-Length: {len(body)}\r\n\r\n{body}"
             self.host.world.simulator.call("listen", id=self.listener, host=self.host.name, port=self.port, responses={"/": response},
-                                           hangs=self.state == "hung")
+                                           hangs=self.state == "hung", address="127.0.0.1" if self.state == "local" else "")
         if self.source:
             self.source.update()
 
     def change(self, **values: Any) -> None:
+        if "state" in values and "local" in (self.state, values["state"]):
+            self.host.world.simulator.call("close", id=self.listener)
         vars(self).update(values, changed=self.host.world.now)
         self.host.world.tell(f"{self.id} on {self.host.name}: " + ", ".join(f"{name} = {value}" for name, value in values.items()))
         self.apply()
@@ -233,6 +245,7 @@ class World:
         self.states: dict[tuple[str, Site | Host], float] = {}  # until when each has lasted
         self.story: list[tuple[float, str]] = []
         self.reached: set[str] = set()
+        self.focus = random.Random(f"focus {plan.seed}").choice(("web", "api", "db" if self.has("primary") else "solo"))
         self.on_touch: Callable[[], None] = lambda: None
 
     @property
@@ -241,6 +254,10 @@ class World:
 
     def has(self, feature: str) -> bool:
         return feature in self.plan.features
+
+    def is_in_focus(self, thing: Host | Instance) -> bool:
+        """Steps prefer one service and its hosts, so that their effects meet."""
+        return any(instance.service == self.focus for instance in (thing.instances if isinstance(thing, Host) else [thing]))
 
     def tell(self, text: str, at: float | None = None) -> None:
         self.story.append((self.now if at is None else at, text))

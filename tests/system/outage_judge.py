@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from guarantees import Settings, is_seen
 
 LONG_OUTAGE, LOST_REQUEST, GREEN_OUTAGE, NO_ALERT = "outage that was too long", "request lost in planned work", "outage that was green", "missing alert"
+REPEATED_ALERT = "alert that ended too early"
 FALSE_ALARM, LOST_WRITE, TWO_OWNERS, TWO_PRIMARIES, UNTRUE = "false alarm", "lost write", "two owners", "two primaries in silence", "untrue result"
 NO_ADDRESS = "no address"  # the error of a request whose lookup was empty
 ANY = "any value"  # A restored backup writes it.
@@ -126,7 +127,7 @@ class Violation(NamedTuple):
 
 
 def judge(history: History) -> list[Violation]:
-    rules = long_outages, green_outages, missing_alerts, false_alarms, lost_writes, two_owners, two_primaries, untrue_results
+    rules = long_outages, green_outages, missing_alerts, repeated_alerts, false_alarms, lost_writes, two_owners, two_primaries, untrue_results
     return sorted((violation for rule in rules for violation in rule(history)), key=lambda violation: violation.at)
 
 
@@ -242,6 +243,24 @@ def missing_alerts(history: History) -> Iterator[Violation]:
     return iter(found.values())
 
 
+def repeated_alerts(history: History) -> Iterator[Violation]:
+    """An alert that ends and comes again needs a fault of its subject that has begun or ended meanwhile."""
+    first: dict[tuple[str, str, str], Alert] = {}
+    has_ended = set()
+    for alert in history.alerts:
+        key, names = (alert.site, alert.finding["id"], alert.finding.get("kind")), names_in(alert)
+        if alert.finding["state"] == "ended":
+            has_ended.add(key)
+            continue
+        before, first[key] = first.get(key), alert
+        faults = [fault for fault in history.faults if before and fault.ended > before.at - history.settings.alerts_after - ALERT_GAP
+                  and fault.begun < alert.at and (fault.names is None or names & fault.names)]
+        if key in has_ended and len(faults) == 1 and faults[0].names and faults[0].begun < before.at and faults[0].ended > alert.at:
+            yield Violation(REPEATED_ALERT, 1, f"{key[1]} ({key[2]}) was told at {before.at - history.begun:.1f} s, has ended, and was told again at "
+                                               f"{alert.at - history.begun:.1f} s", alert.at, alert.facts | {f"problem:{key[2]}"})
+        has_ended.discard(key)
+
+
 # --- Every problem and every alert names a real fault -----------------------------------------------------------------------------
 
 
@@ -261,14 +280,14 @@ def false_alarms(history: History) -> Iterator[Violation]:
             names = {line["Name"], line.get("Host", ""), "core" if line["Kind"] == "core" else ""} - {""}
             if not is_true(status.at, names, history.faults + failing):
                 problem = line.get("Problem") or line.get("Finding") or line["Kind"]
-                evidence, facts = f"{line['Name']}: {describe_status(status, history)}", status.facts | {f"problem:{problem}"}
+                evidence, facts = f"{line['Name']}: {describe_status(status, history)}", status.facts | {f"problem:{problem}", f"name:{line['Name']}"}
                 found.setdefault((line["Name"], facts), Violation(FALSE_ALARM, 1, evidence, status.at, facts))
     yield from found.values()
     for alert in history.alerts:
         if alert.finding["state"] == "found" and not is_true(alert.at, names_in(alert), history.faults + (failing if history.faults else [])):
             finding = {key: value for key, value in alert.finding.items() if key != "evidence"}
             yield Violation(FALSE_ALARM, 1, f"alert at {alert.at - history.begun:.1f} s: {json.dumps(finding)}", alert.at,
-                            alert.facts | {f"problem:{finding.get('kind')}"})
+                            alert.facts | {f"problem:{finding.get('kind')}", f"name:{finding.get('service')}"})
 
 
 # --- A command that has succeeded has done its work, and that stays ---------------------------------------------------------------

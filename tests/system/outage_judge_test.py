@@ -133,6 +133,15 @@ class Alerts(unittest.TestCase):
             self.assertEqual(verdict(faults=faults, requests=fails("web", range(20, 80), can_alert=True),
                                      alerts=[Alert(30, {"id": host, "state": "found", "host": host})]), expected)
 
+    def test_an_alert_comes_again_only_if_another_fault_has_begun_or_ended(self):
+        alerts = [Alert(at, {"id": "a", "state": state, "host": "host2"}) for at, state in ((30, "found"), (50, "ended"), (70, "found"))]
+        lasting = Fault("host", 10, 100, {"host2"})
+
+        self.assertEqual(verdict(faults=[lasting], alerts=alerts), [(rules.REPEATED_ALERT, 1)])
+        self.assertEqual(verdict(faults=[lasting, Fault("lost", 40, 60, {"host3"})], alerts=alerts), [(rules.REPEATED_ALERT, 1)])
+        self.assertEqual(verdict(faults=[lasting, Fault("lost", 40, 60, {"host2"})], alerts=alerts), [])
+        self.assertEqual(verdict(faults=[Fault("host", 10, 45, {"host2"}), Fault("host", 55, 100, {"host2"})], alerts=alerts), [])
+
     def test_without_a_master_none_is_due(self):
         self.assertEqual(self.verdict(range(20, 80), can_alert=False), [])
 

@@ -1,0 +1,148 @@
+"""The faults and the work that need several sites."""
+
+import asyncio
+import contextlib
+import shutil
+
+import fleet
+from commands import console, order, write
+from faults import both_ways, cut_power, hold_rules, list_site_names, names_of, open_few_ports, programs
+from outage_judge import Write
+from steps import Impossible, Turn, step
+from world import CORE_PORT, Host, Rule, Site
+
+
+@step("sites")
+async def site_loses_power(turn: Turn) -> None:
+    """What has no agent goes on running: pods, and the instances of Consul."""
+    await cut_power(turn, [host for host in turn.site.hosts if host.is_member and not host.is_taken] or turn.choose([]))
+
+
+@step("sites")
+async def site_firewall(turn: Turn) -> None:
+    """Those who set it up have thought only of the link, or of one or two services."""
+    ports = turn.chance.sample([CORE_PORT, *(fleet.PORTS[service] for service in ("web", "db", "solo"))], turn.choose((1, 1, 2)))
+    await open_few_ports(turn, [host for host in turn.world.hosts if host.site is turn.site], ports)
+
+
+async def hold_wan_rules(turn: Turn, rules: list[Rule]) -> None:
+    world = turn.world
+    with world.fault("site", None):
+        turn.site.links_changed = world.now
+        world.simulator.loop.call_soon(world.on_touch)
+        await hold_rules(turn, rules)
+        turn.site.links_changed = world.now
+        world.on_touch()
+
+
+@step("sites")
+async def wan_cut(turn: Turn) -> None:
+    """Of one server, or of the whole site."""
+    hosts = turn.choose([[turn.choose(turn.site.servers)], turn.site.hosts])
+    turn.tell(f"{' '.join(names_of(hosts))} lose the WAN")
+    await hold_wan_rules(turn, both_ways(hosts, [host for host in turn.world.hosts if host.site is not turn.site]))
+
+
+@step("sites")
+async def restore_drill(turn: Turn) -> None:
+    """Somebody tries the backup on a spare host, while its site goes on running."""
+    world, server, name = turn.world, console(turn), f"spare{turn.step.number}"
+    spare = Host(world, turn.site, name)
+    spare.node = f"{name}-drill"  # Its agent may refuse to start.
+    snapshot, authority, passphrase = (str(spare.folder / file) for file in ("snapshot", "authority", "passphrase"))
+    (spare.folder / "passphrase").write_text("correct horse battery staple")
+    (spare.folder / "roster.toml").write_text(f"""
+        node = "{name}"
+        data_dir = "{spare.folder}/data"
+        datacenter = "{turn.site.name}"
+        log.level = "{world.log_level}"
+        http.listen = ["unix:{spare.folder}/http.sock"]
+        dns.name_links = false
+        """)
+    turn.tell(f"somebody tries a backup of {turn.site.name} on {name}")
+    for host, *command in ((server, "snapshot", "save", snapshot),
+                           (server, "authority", "save", authority, "--passphrase-file", passphrase, "--config", str(server.folder / "roster.toml")),
+                           (spare, "snapshot", "restore", snapshot, "--force", "--config", str(spare.folder / "roster.toml")),
+                           (spare, "authority", "restore", authority, "--passphrase-file", passphrase, "--address", spare.address,
+                            "--config", str(spare.folder / "roster.toml"))):
+        if (await order(turn, host, *command)).code:
+            return
+    with world.fault("site", list_site_names(world)):
+        spare.start_agent()
+        world.note("a copy of a site runs", spare, True)
+        await turn.hold()
+        spare.power_off()
+        shutil.rmtree(spare.folder)
+        world.note("a copy of a site runs", spare, False)
+    turn.site.links_changed = world.now
+
+
+@step("sites")
+async def change_rule(turn: Turn) -> None:
+    site, service = turn.site, turn.choose(("web", "api", "solo"))
+    if site.rules.get(service, False) is None:
+        raise Impossible
+    is_set = not site.rules.get(service)
+    turn.tell(f"somebody {'sets' if is_set else 'removes'} the rule for {service} in {site.name}")
+    site.rules[service] = None
+    site.has_changed_order |= service == "solo"
+    result = await write(turn, console(turn), [("rule", service)], is_set, "sites", "failover", service, *["--unset"] * (not is_set))
+    site.rules[service], site.links_changed = is_set if result.code == 0 else None, turn.world.now
+
+
+async def unlink(turn: Turn, site: Site, other: Site) -> None:
+    await fleet.remove(lambda: write(turn, fleet.find_console(site), [("link", other.name)], False, "sites", "remove", other.name))
+
+
+async def link_again(turn: Turn, site: Site, other: Site) -> None:
+    turn.world.history.writes.append(Write((site.name, "link", other.name), True, turn.world.now))
+    while True:
+        invited = await order(turn, fleet.find_console(site), "sites", "invite")
+        if not invited.code and not (await write(turn, fleet.find_console(other), [("link", site.name)], True, "sites", "join", invited.out.strip())).code:
+            break
+        await asyncio.sleep(3)
+    site.links[other] = other.links[site] = True
+    site.links_changed = turn.world.now
+
+
+@step("sites")
+async def relink(turn: Turn) -> None:
+    """Ends a link in both sites, and at the end links them again."""
+    site, world = turn.site, turn.world
+    other = turn.choose([other for other, is_linked in site.links.items() if is_linked and other.links[site]])
+    turn.tell(f"somebody unlinks {site.name} and {other.name}")
+    site.links[other] = other.links[site] = None
+    with world.fault("site", list_site_names(world)):
+        await unlink(turn, site, other)
+        await unlink(turn, other, site)
+        await turn.hold()
+        if turn.choose((False, True)):
+            turn.tell(f"the firewalls between {site.name} and {other.name} open only the port of the link")
+            rules = both_ways(*([host for host in world.hosts if host.site is each] for each in (site, other)), open_ports=[CORE_PORT])
+            await asyncio.gather(hold_wan_rules(turn, rules), link_again(turn, site, other))
+        else:
+            await link_again(turn, site, other)
+
+
+@step("sites")
+async def drain_site(turn: Turn) -> None:
+    site = turn.site
+    if site.is_drained is not False:
+        raise Impossible
+    turn.tell(f"somebody drains {site.name}")
+    site.is_drained = None
+    if (result := await order(turn, console(turn), "drain", "--site")).code == 0:
+        site.is_drained, site.is_drained_safely = True, "warning" not in result.err
+        has_moved = site.rules.get("web") and "web" not in result.out and turn.choose((False, True))
+        instances = [instance for instance in programs(turn) if has_moved and instance.service == "web" and not instance.is_taken]
+        with contextlib.ExitStack() as stack:  # The operator stops what has moved to another site.
+            for instance in instances:
+                stack.enter_context(turn.take([instance])).change(state="ended")
+            turn.world.note("stopped in a drained site", site, bool(instances))
+            await turn.hold()
+            for instance in instances:
+                instance.change(state="serving")
+            turn.world.note("stopped in a drained site", site, False)
+    site.is_drained, site.is_drained_safely = None, False
+    await fleet.persist(lambda: order(turn, fleet.find_console(site), "undrain", "--site"))
+    site.is_drained, site.links_changed = False, turn.world.now
