@@ -68,6 +68,11 @@ std::vector<const sites::Site*> find_other_sites(const sites::FailoverRule& rule
     return found;
 }
 
+// A rule without `to` counts on other sites even if the last link was removed.
+bool counts_on_other_sites(const sites::FailoverRule& rule, const sites::Sites& sites) {
+    return rule.to.empty() || !find_other_sites(rule, sites).empty();
+}
+
 // `is_wrong`, `is_planned`: the service has such a line of its own.
 std::vector<Line>& list_for_failover(const failover::Failover& failover,
                                      const Line& line,
@@ -114,7 +119,7 @@ bool SiteLines::judges(std::string_view service) const {
     if (failovers_.all().contains(AnyCase{service})) return true;
     const auto* const rule = sites_ && has_all_services_ ? sites_->rule_of(service) : nullptr;
     return rule != nullptr && !rule->service.ends_with('*') &&
-           !find_other_sites(*rule, *sites_).empty();
+           counts_on_other_sites(*rule, *sites_);
 }
 
 void SiteLines::lower_levels(Overview& of) const {
@@ -136,9 +141,9 @@ void SiteLines::add_unanswered(const FindService& find, Overview& to) const {
         if (rule.service.ends_with('*') || failovers_.is_here(rule.service) ||
             failovers_.all().contains(name) || wrong.contains(name) || planned.contains(name))
             continue;
-        const auto others = find_other_sites(rule, *sites_);
         auto line = find(rule.service);
-        if (others.empty() || !line) continue;
+        if (!line || !counts_on_other_sites(rule, *sites_)) continue;
+        const auto others = find_other_sites(rule, *sites_);
         const bool is_drained = std::ranges::any_of(others, &sites::Site::is_drained);
         line->level = Level::down;
         line->why = "no site that its rule allows has an instance in service";
