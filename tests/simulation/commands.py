@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import json
 import shutil
+import signal
 from collections.abc import Sequence
 
 import fleet
@@ -27,7 +28,10 @@ async def order(turn: Turn, host: Host, *args: str) -> Result:
     turn.world.reached.add(f"command {command} {manner}")
     if manner == "twice at once":
         return min(await asyncio.gather(host.roster(*args), host.roster(*args)))
-    return await host.roster(*args, interrupt_after=10 ** turn.chance.uniform(-4, 0.3) if manner == "interrupted" else None)
+    result = await host.roster(*args, interrupt_after=10 ** turn.chance.uniform(-4, 0.3) if manner == "interrupted" else None)
+    if result.code == 128 + signal.SIGINT:
+        await asyncio.sleep(1)  # A person needs time to type, so the next command does not overtake this one.
+    return result
 
 
 async def write(turn: Turn, host: Host, keys: Sequence[tuple[str, str]], value: object, *args: str) -> Result:
@@ -269,8 +273,9 @@ async def revoke(turn: Turn) -> None:
         host.is_revoked = await fleet.remove(lambda: order(turn, fleet.find_console(turn.site), "members", "revoke", host.name))
         await turn.hold()
         host.is_revoked = False
-        result = await host.roster("join", host.token) if world.has("invited") else None  # Somebody tries its old token first.
-        if result and result.code == 0 and ("warning" not in result.err or truth.find_recovery(*turn.site.servers) < turn.begun and not world.rules):
+        can_ask = truth.find_majority(turn.site) and not world.rules
+        asked, result = world.now, await host.roster("join", host.token) if world.has("invited") else None  # Somebody tries its old token first.
+        if result and result.code == 0 and ("warning" not in result.err or can_ask and turn.site.core_changed < asked - 5):
             world.compare(f"roster join on {host.name}", "it is a member", "it is a member" if await fleet.is_in_cluster(host) else "it is revoked")
         await fleet.join_again(host)
 

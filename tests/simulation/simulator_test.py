@@ -14,6 +14,7 @@ import faults
 import fleet
 import goals
 import outage_judge
+import sites
 from guarantees import Settings
 from history import CRASH, play
 from plan import FEATURES, Plan, Step
@@ -41,7 +42,7 @@ def always(manner):
 
 
 def list_children(pid):
-    return subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, text=True, check=False).stdout.split()
+    return pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
 
 
 class Plans(unittest.TestCase):
@@ -168,6 +169,20 @@ class Mended(unittest.TestCase):
 
         with mock.patch.dict(KINDS, revoke=revoke):
             self.assert_holds(make(("revoke", 1, 1, 0), sites=((4, 3),), features=["invited"]))
+
+    def test_a_service_that_has_gone_with_the_last_link_is_reported(self):
+        async def unlink(turn):
+            east, west = turn.world.sites
+            east.links[west] = west.links[east] = None
+            with turn.world.fault("site", faults.list_site_names(turn.world)):
+                await sites.unlink(turn, east, west)
+                await asyncio.sleep(10)
+                wrong = (await east.hosts[0].read("/v1/roster/overview"))["Wrong"]
+                turn.world.compare("the services that are reported", [line["Name"] for line in wrong if line["Kind"] == "service"], ["far"])
+                await sites.link_again(turn, east, west)
+
+        with mock.patch.dict(KINDS, relink=unlink):
+            self.assert_holds(make(("relink", 1, 1, 0), sites=((1, 1), (1, 1)), features=["failover"]))
 
     def test_a_connection_to_a_lost_site_is_closed(self):
         self.assert_holds(make(("wan_cut", 30, 70, 0), sites=((1, 1), (1, 1)), features=["failover", "connections"]), "step wan_cut")

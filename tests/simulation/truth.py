@@ -32,6 +32,12 @@ def find_majority(site: Site) -> list[Host]:
     return [host for host in working if any(host in group for group in linked)]
 
 
+def may_have_majority(site: Site) -> bool:
+    """One direction may be enough for a connection, and a little room for a write."""
+    working = [host for host in site.servers if host.is_up and host.agent and not host.is_paused and host.free_bytes]
+    return any(sum(reaches(leader, other, PEER_PORT) or reaches(other, leader, PEER_PORT) for other in working) > len(site.servers) // 2 for leader in working)
+
+
 def has_core(host: Host) -> bool:
     majority = find_majority(host.site)
     if host in host.site.servers:
@@ -52,6 +58,7 @@ def note_cores(world: World) -> None:
         world.note("a server lacks the WAN", site, not all(reaches(one, other, CORE_PORT) and reaches(other, one, CORE_PORT) for each in site.links
                                                            if are_connected(site, each) for one in find_majority(site) for other in find_majority(each)))
         world.note("servers apart", site, not all(reaches(one, other, PEER_PORT) for one, other in itertools.permutations(find_majority(site), 2)))
+        site.halted_since = math.inf if may_have_majority(site) else min(site.halted_since, world.now)
         if not find_majority(site) and site.without_core is None:
             site.without_core = Fault("returned", world.now)
             world.history.faults.append(site.without_core)
@@ -115,7 +122,7 @@ def is_expected(instance: Instance, client: Host) -> bool:
     # Without a core, answers stay. And the only instance of a service is held.
     is_alone = sum(other.service == instance.service and other.host.site is site for other in world.instances) == 1
     is_held = is_alone and not instance.source and served > instance.host.changed - 3 > client.changed and has_core(client)
-    stays = site.without_core is not None and served > max(site.without_core.begun - 3, instance.host.changed)
+    stays = served > max(site.halted_since - 3, instance.host.changed)
     return (is_known and (is_held or stays) and site is client.site and reaches(client, instance.host, instance.port)
             and all(host.is_member and not host.has_left for host in publishers(instance)))
 
@@ -200,8 +207,8 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     if any(instance.host.site is not site for instance in living + ([target] if target else [])):
         recovery = max(recovery, *(each.links_changed + world.plan.settings.time("site", "virtual") for each in world.sites))
     event = find_event(request, client, peer, concerned, bool(living))
-    if request.way == "balancer" and client.do_programs_fail and is_seen(event, request.way):
-        event = "setup"
+    if request.way == "balancer" and (client.do_programs_fail or not client.free_bytes) and is_seen(event, request.way):
+        event = "setup" if client.do_programs_fail else "host"
     if event in ("unreachable", "source") and target:
         living = [instance for instance in living if instance.host.site is target.host.site]
     if target and event != "returned":

@@ -31,6 +31,7 @@ class Site:
         self.has_stand_by = False  # One of its servers may have no vote.
         self.core_changed = 0.0  # when something last happened to a server
         self.without_core: Fault | None = None
+        self.halted_since = math.inf  # since when its core has certainly taken no write
         # Commands change these. None: the operator cannot know whether the last one has worked.
         self.links: dict[Site, bool | None] = {}
         self.rules: dict[str, bool | None] = {}  # of failover, by service
