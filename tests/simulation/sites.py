@@ -67,7 +67,7 @@ async def restore_drill(turn: Turn) -> None:
                             "--config", str(spare.folder / "roster.toml"))):
         if (await order(turn, host, *command)).code:
             return
-    with world.fault("site", list_site_names(world)):
+    with world.fault("site", None):
         spare.start_agent()
         world.note("a copy of a site runs", spare, True)
         await turn.hold()
