@@ -1,6 +1,7 @@
 """The options that tests/simulate and its benchmark share."""
 
 import argparse
+import contextlib
 import math
 import os
 import subprocess
@@ -17,9 +18,10 @@ def parse_number(text: str) -> int:
 
 
 def parse_minutes(text: str) -> float:
-    if not 0 < float(text) < math.inf:
-        raise argparse.ArgumentTypeError("it must be more than 0")
-    return float(text)
+    with contextlib.suppress(ValueError):
+        if 0 < float(text) < math.inf:
+            return float(text)
+    raise argparse.ArgumentTypeError(f"{text!r} is not a number above 0")
 
 
 def parse_having(text: str) -> frozenset[str]:

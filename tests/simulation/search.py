@@ -7,6 +7,7 @@ import dataclasses
 import multiprocessing
 import os
 import signal
+import sys
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
@@ -29,7 +30,7 @@ def plan_seed(seed: int) -> Plan:
 
 
 def list_seeds(start: int, having: frozenset[str] = frozenset()) -> Iterator[int]:
-    """Yields the seeds whose plans have all of these kinds of steps and features."""
+    """Yields the seeds whose plans have all of these kinds of steps and features. It ends if they are too rare."""
     seed, last = start, start + SKIPPED_MAX
     while seed < last:
         plan = plan_seed(seed)
@@ -37,7 +38,7 @@ def list_seeds(start: int, having: frozenset[str] = frozenset()) -> Iterator[int
             yield seed
             last = seed + SKIPPED_MAX
         seed += 1
-    raise SystemExit(f"none of {SKIPPED_MAX} seeds in a row has {', '.join(sorted(having))}: ask for less")
+    print(f"the search ends early: none of {SKIPPED_MAX} seeds in a row has {', '.join(sorted(having))}", file=sys.stderr)
 
 
 def list_new(outcome: Outcome) -> list[Violation]:
@@ -84,16 +85,20 @@ def try_play(plan: Plan, program: str, log_level: str = "critical", until: float
 
 
 def stop_worker(*_: object) -> None:
-    for number in STOPPING:  # A second signal must not interrupt the removal of its folder.
-        signal.signal(number, lambda *_: None)
+    handle_stopping(lambda *_: None)  # A second signal must not interrupt the removal of its folder.
     raise SystemExit
+
+
+def handle_stopping(handler: Callable[..., object]) -> None:
+    for number in STOPPING:
+        if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
+            signal.signal(number, handler)
 
 
 def start_worker(free: "multiprocessing.SimpleQueue[int]") -> None:
     """A simulator and its driver take turns, so they share one processor. A worker ends with its parent."""
     os.sched_setaffinity(0, {free.get()})
-    for number in STOPPING:
-        signal.signal(number, stop_worker)
+    handle_stopping(stop_worker)
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
 
 

@@ -63,6 +63,10 @@ class Plans(unittest.TestCase):
 
         self.assertEqual(has_both, [chosen])
 
+    @mock.patch("search.SKIPPED_MAX", 100)
+    def test_the_seeds_end_if_none_has_what_is_asked_for(self):
+        self.assertEqual(list(list_seeds(1, frozenset(KINDS))), [])
+
     def test_shrinking_keeps_only_the_steps_that_are_needed(self):
         plan = make(*[("keys", at, 1, 0) for at in range(9)])
 

@@ -64,7 +64,7 @@ NEEDS: dict[str, set[str]] = {}
 
 def step(*needs: str) -> Callable[[Play], Play]:
     """Makes a function a kind of step. A plan has it only with one of these features, or with several "sites"."""
-    assert set(needs) <= {*FEATURES, "sites"}, f"{needs} are not all features"
+    assert set(needs) <= {*FEATURES, "sites"}, f"{needs} must be 'sites' or among {FEATURES}"
 
     def add(play: Play) -> Play:
         KINDS[play.__name__], NEEDS[play.__name__] = play, set(needs)

@@ -248,7 +248,7 @@ def repeated_alerts(history: History) -> Iterator[Violation]:
     first: dict[tuple[str, str, str], Alert] = {}
     has_ended = set()
     for alert in history.alerts:
-        key, names = (alert.site, alert.finding["id"], alert.finding.get("kind")), names_in(alert)
+        key, names = (alert.site, alert.finding.get("id"), alert.finding.get("kind")), names_in(alert)
         if alert.finding["state"] == "ended":
             has_ended.add(key)
             continue
