@@ -72,8 +72,8 @@ TEST_F(ReplacementTest, a_host_has_followed_only_when_it_has_saved_the_new_autho
     const auto replace = [this] {
         const auto done =
             coord::run_task(io, replace_in_tree(admissions.tree(), [this](auto servers) {
-                                credentials.authority =
-                                    replace_authority(credentials.authority, servers, now_ms);
+                                credentials.authority = replace_authority(
+                                    credentials.authority, std::move(servers), now_ms);
                                 return credentials.authority;
                             }));
         const auto* const refusal = std::get_if<Refusal>(&done);
