@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """The simulator repeats itself, notices an agent that breaks its promise, and tells that in few steps. Faults that it has found stay mended."""
 
+import argparse
 import asyncio
 import os
 import pathlib
+import runpy
 import subprocess
 import time
 import unittest
@@ -16,7 +18,7 @@ import goals
 import outage_judge
 import sites
 from guarantees import Settings
-from history import CRASH, play
+from history import CRASH, Outcome, play
 from plan import FEATURES, Plan, Step
 from search import list_new, list_seeds, plan_seed, shrink, tell_failure
 from steps import KINDS
@@ -211,6 +213,15 @@ class Command(unittest.TestCase):
             run.communicate()  # Workers would keep the pipes open.
 
         self.assertEqual(run.returncode, 130)
+
+    def test_only_a_long_run_fails_for_a_goal_that_it_has_missed(self):
+        def exit_code(seeds, reached):
+            outcomes = [(seed, Outcome([], reached, [], "", 1, 1, "")) for seed in range(seeds)]
+            with mock.patch("search.search", lambda *_: outcomes):
+                return runpy.run_path(str(SIMULATE))["play_many"](argparse.Namespace(start=0, minutes=1, having=frozenset()), PROGRAM)
+
+        almost = goals.list_goals() - {"step restore"}
+        self.assertEqual([exit_code(goals.LONG_RUN, goals.list_goals()), exit_code(goals.LONG_RUN, almost), exit_code(goals.LONG_RUN - 1, almost)], [0, 1, 0])
 
     def test_it_refuses_wrong_arguments(self):
         for arguments in (["--seed", "-1"], ["--seed", "x"], ["--seed", "1", "--steps", "99"], ["--trace"], ["--minutes", "0"], ["--minutes", "nan"],
