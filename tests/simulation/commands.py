@@ -182,7 +182,7 @@ async def push(turn: Turn) -> None:
     turn.tell("somebody pushes a file to web")
     begun = world.now
     result = await order(turn, host, "files", "push", "web", fleet.write_version(host, turn.step.number), "--batch", "1", "--wait", "2m")
-    is_alone = not turn.has_company()
+    is_alone = not turn.overlaps_its_kind()
     for instance in programs(turn):
         if result.code == 0 and is_alone and instance.service == "web" and truth.find_recovery(instance.host) < begun and truth.has_core(instance.host):
             file = instance.host.folder / "web.conf"
@@ -240,7 +240,7 @@ async def retire(turn: Turn) -> None:
             instance.change(is_registered=True)
     await asyncio.sleep(10)
     rows = await instances[0].host.read("/v1/roster/expected")
-    if rows is not None and all(truth.find_recovery(each.host) < turn.begun for each in instances) and not turn.has_company():
+    if rows is not None and all(truth.find_recovery(each.host) < turn.begun for each in instances) and not turn.overlaps_its_kind():
         world.compare("the services with the number 0", [row["Service"] for row in rows if row["Expected"] == 0], [])
 
 

@@ -39,7 +39,7 @@ class Simulator(selectors.SelectSelector):
         sanitizers = {name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}
         self.process = subprocess.Popen([program, str(seed)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.log,
                                         env={"TZ": "UTC0", "SSL_CERT_FILE": os.devnull, **sanitizers}, cwd=folder, process_group=0)
-        self.now, self.switches, self.last_id = 0.0, 0, 0
+        self.now, self.last_id = 0.0, 0
         self.calls: list[tuple[str, dict[str, Any]]] = []
         self.receivers: dict[int, Callable[[str, dict[str, Any]], None]] = {}
         self.checksum = hashlib.sha256()  # of the time, the number of switches and the number of reports in each reply
@@ -69,7 +69,7 @@ class Simulator(selectors.SelectSelector):
         request = {"calls": self.calls, "until": math.ceil((self.now + (timeout or 60)) * 1e9)}
         self.calls = []
         reply = self.exchange(json.dumps(request).encode())
-        self.now, self.switches = reply["now"] / 1e9, reply["switches"]
+        self.now = reply["now"] / 1e9
         self.checksum.update(b"%d %d %d\n" % (reply["now"], reply["switches"], len(reply["reports"])))
         for concerned, what, details in reply["reports"]:
             if receiver := self.receivers.get(concerned):

@@ -14,13 +14,13 @@ from world import CORE_PORT, Host, Rule, Site
 
 @step("sites")
 async def site_loses_power(turn: Turn) -> None:
-    """What has no agent goes on running: pods, and the instances of Consul."""
+    """Pods and the instances of Consul have no agent, and go on running."""
     await cut_power(turn, [host for host in turn.site.hosts if host.is_member and not host.is_taken] or turn.choose([]))
 
 
 @step("sites")
 async def site_firewall(turn: Turn) -> None:
-    """Those who set it up have thought only of the link, or of one or two services."""
+    """A new firewall opens only one or two ports: that of the link, or those of services."""
     ports = turn.chance.sample([CORE_PORT, *(fleet.PORTS[service] for service in ("web", "db", "solo"))], turn.choose((1, 1, 2)))
     await open_few_ports(turn, [host for host in turn.world.hosts if host.site is turn.site], ports)
 

@@ -42,7 +42,7 @@ class Turn:
         yield thing
         thing.is_taken = False
 
-    def has_company(self) -> bool:
+    def overlaps_its_kind(self) -> bool:
         """Whether another step of its kind has run meanwhile."""
         return sum(kind == self.step.kind and time.ended > self.begun for kind, time in self.world.steps) > 1
 

@@ -245,14 +245,14 @@ def missing_alerts(history: History) -> Iterator[Violation]:
 
 def repeated_alerts(history: History) -> Iterator[Violation]:
     """An alert that ends and comes again needs a fault of its subject that has begun or ended meanwhile."""
-    first: dict[tuple[str, str, str], Alert] = {}
+    last_told: dict[tuple[str, str, str], Alert] = {}
     has_ended = set()
     for alert in history.alerts:
         key, names = (alert.site, alert.finding.get("id"), alert.finding.get("kind")), names_in(alert)
         if alert.finding["state"] == "ended":
             has_ended.add(key)
             continue
-        before, first[key] = first.get(key), alert
+        before, last_told[key] = last_told.get(key), alert
         faults = [fault for fault in history.faults if before and fault.ended > before.at - history.settings.alerts_after - ALERT_GAP
                   and fault.begun < alert.at and (fault.names is None or names & fault.names)]
         if key in has_ended and len(faults) == 1 and faults[0].names and faults[0].begun < before.at and faults[0].ended > alert.at:
