@@ -59,7 +59,7 @@ struct GapFiller::State : std::enable_shared_from_this<State> {
         Place place;
         if (read_name(query.name(), 0, name)) self->responder.find_place(name, place);
         bool is_filled = true;
-        if (const std::string service(Grammar::virtual_service(place.key)); !service.empty()) {
+        if (const auto service = Grammar::virtual_name(place.key); !service.empty()) {
             const bool is_local = Responder::is_local(query.client, query.source->transport());
             is_filled = co_await self->options.know_virtual(service, query.client, is_local);
         } else if (const auto subject = self->subject_of(place)) {

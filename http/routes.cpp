@@ -18,6 +18,7 @@
 #include "http/needs.hpp"
 #include "http/roster/cluster.hpp"
 #include "http/roster/core_relay.hpp"
+#include "http/roster/destinations.hpp"
 #include "http/roster/drain.hpp"
 #include "http/roster/envoy.hpp"
 #include "http/roster/event_stream.hpp"
@@ -206,6 +207,7 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/core", .get = {needs::read_agent, get_core}},
     {.pattern = "/v1/roster/core/relay", .get = {needs::use_sessions, get_core_relay, a_relay}},
 
+    {.pattern = "/v1/roster/destinations/", .get = {needs::read_service, get_destinations}},
     {.pattern = "/v1/roster/drain",
      .get = {needs::read_services, with_parts<get_drain>, a_host},
      .put = {needs::change_service, put_drain, a_drain},
@@ -328,15 +330,16 @@ bool takes_any_name(const Request& request) {
     const auto& path = request.target.path;
     if (path.starts_with("/v1/kv/"))
         return request.has("release") || (request.method != "PUT" && request.method != "POST");
-    constexpr std::array<std::string_view, 9> prefixes{"/v1/agent/",
-                                                       "/v1/catalog/",
-                                                       "/v1/health/",
-                                                       "/v1/roster/clients/",
-                                                       "/v1/roster/drain/",
-                                                       "/v1/roster/expected/",
-                                                       "/v1/roster/hosts/",
-                                                       "/v1/roster/quarantine/",
-                                                       "/v1/roster/restarts/"};
+    constexpr std::array<std::string_view, 10> prefixes{"/v1/agent/",
+                                                        "/v1/catalog/",
+                                                        "/v1/health/",
+                                                        "/v1/roster/clients/",
+                                                        "/v1/roster/destinations/",
+                                                        "/v1/roster/drain/",
+                                                        "/v1/roster/expected/",
+                                                        "/v1/roster/hosts/",
+                                                        "/v1/roster/quarantine/",
+                                                        "/v1/roster/restarts/"};
     return std::any_of(
         prefixes.begin(), prefixes.end(), [&](auto prefix) { return path.starts_with(prefix); });
 }

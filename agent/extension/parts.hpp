@@ -59,6 +59,9 @@ public:
         published,    // this site
         plain_names,  // and other sites where a service has a rule of failover
         all_sites,
+        // As the last two, but corrected while the core is away: see connections/local_answers.hpp.
+        plain_answers,
+        all_answers,
         withheld,
     };
 
@@ -128,9 +131,10 @@ public:
         for (const auto& tell : std::get<Readers<Publication>>(readers_).all) tell(publication);
     }
     void publish_all_sites(const std::shared_ptr<const catalog::Publication>& publication) const {
-        const auto plain = narrow(publication, catalog::Scope::plain);
-        for (const auto& [wanted, tell] : of_sites_)
-            tell(wanted == Catalog::all_sites ? publication : plain);
+        publish_to(Catalog::all_sites, Catalog::plain_names, publication);
+    }
+    void publish_answers(const std::shared_ptr<const catalog::Publication>& publication) const {
+        publish_to(Catalog::all_answers, Catalog::plain_answers, publication);
     }
     [[nodiscard]] std::vector<coord::Metric> metrics() const {
         std::vector<coord::Metric> all;
@@ -174,6 +178,15 @@ private:
                                     Readers<journal::News>,
                                     Readers<bulletins::Bulletins>,
                                     Readers<rights::AclTable>>;
+
+    void publish_to(Catalog of_all,
+                    Catalog of_plain,
+                    const std::shared_ptr<const catalog::Publication>& publication) const {
+        const auto plain = narrow(publication, catalog::Scope::plain);
+        for (const auto& [wanted, tell] : of_sites_)
+            if (wanted == of_all || wanted == of_plain)
+                tell(wanted == of_all ? publication : plain);
+    }
 
     // Waits only for a part whose stop() is a coroutine.
     template <class Stop>

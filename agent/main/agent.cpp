@@ -37,6 +37,8 @@ void open_http(const Groups& groups) {
     options.clock_ms = known.clock_ms();
     options.find_declaration =
         std::bind_front(&sources::DeclaredServices::find_declaration, &declared);
+    options.explain_destinations =
+        std::bind_front(&connections::Redirector::explain, &groups.outputs.redirector);
     self.process.faces.open_http(
         self.parts,
         std::move(options),
@@ -128,7 +130,7 @@ Agent build_agent(const host::Environment& environment, Process process, config:
     const auto& known = build_knowledge(self);
     await_core(self);
     const auto& own = build_own_services(self, known);
-    const auto& outputs = build_outputs(self, known);
+    const auto& outputs = build_outputs(self, known, own);
     const auto& duties = build_duties(self, known, own);
     auto& observation = parts->own<Observation>(self, known, own, duties.master);
     const auto& groups = parts->own<Groups>(self, known, own, outputs, duties, observation);
@@ -217,7 +219,7 @@ coord::Task<std::string> Agent::take_sinks(std::vector<config::SinkConfig> next)
     now = next;
     co_await sinks.replace(std::move(next));
     if (following != nullptr) following->follow_sinks(now);
-    sinks.publish(groups_.known.everything(catalog::Scope::all));
+    sinks.publish(groups_.known.answers.correct_all(groups_.known.everything(catalog::Scope::all)));
     co_return std::string();
 }
 

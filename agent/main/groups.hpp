@@ -26,7 +26,9 @@
 #include "agent/discovery/checks/role_watch.hpp"
 #include "agent/discovery/connections/address_keeper.hpp"
 #include "agent/discovery/connections/name_waits.hpp"
+#include "agent/discovery/connections/outage_watch.hpp"
 #include "agent/discovery/connections/redirector.hpp"
+#include "agent/discovery/connections/silence_watch.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/discovery/failover/site_store.hpp"
@@ -92,6 +94,7 @@ struct Knowledge {
     coord::Client& client;
     coord::EnsembleClock& clock;
     catalog::Catalog& catalog;
+    connections::LocalAnswers& answers;
     following::Following* following;  // null: it follows all
     following::ServerRequests& server_requests;
     keys::KvStore& kv;
@@ -131,9 +134,12 @@ struct Outputs {
     sinks::Sinks& sinks;
     sinks::PollingSinks& polling_sinks;
     nss::NameLinks& name_links;
+    connections::Closer& closer;
     connections::Redirector& redirector;
+    connections::SilenceWatch& silence;
+    connections::OutageWatch& outage;
 };
-const Outputs& build_outputs(const Identity& self, const Knowledge& known);
+const Outputs& build_outputs(const Identity& self, const Knowledge& known, const OwnServices& own);
 
 // These parts work for the whole cluster, many of them only on the master.
 struct Duties {

@@ -50,13 +50,22 @@ catalog::Publication list_everything(const catalog::Catalog& catalog,
     return everything;
 }
 
+std::shared_ptr<const catalog::ServiceView> find_in_any_case(const catalog::Catalog& catalog,
+                                                             const std::string& name) {
+    auto spellings = catalog.find_spellings(name);
+    for (auto& one : spellings) one = catalog.find_whole(one->name);
+    return spellings.empty() ? catalog.find_whole(name) : catalog::unite(spellings);
+}
+
 connections::AddressStoreOptions address_options(const Identity& self,
+                                                 const catalog::Catalog& catalog,
                                                  following::Following* following,
                                                  std::function<catalog::Publication()> everything) {
     connections::AddressStoreOptions options{self.config.connections,
                                              self.config.data_dir / "virtual-addresses",
                                              self.core.ensemble(),
-                                             std::move(everything)};
+                                             std::move(everything),
+                                             std::bind_front(find_in_any_case, std::cref(catalog))};
     if (following == nullptr) return options;
     // After a reboot, no program has an address.
     options.origin += " " + self.environment.clocks.boot_id();
@@ -101,7 +110,7 @@ void open_dns(const Identity& self, const Knowledge& known) {
     options.exact_at = [&known]() -> std::optional<CatalogIndex> {
         const auto catalog = known.catalog.exact_at();
         const auto names = known.dynamic_names.exact_at();
-        if (!catalog || !names) return std::nullopt;
+        if (!catalog || !names || !known.answers.shows_catalog()) return std::nullopt;
         return std::max(*catalog, *names);
     };
     options.following = known.following;
@@ -120,6 +129,7 @@ void answer_from_file(const Identity& self, Knowledge& known) {
         coord::logger("agent").info("answering from the saved catalog services={} age_s={}",
                                     saved->services.size(),
                                     known.restored->age / std::chrono::seconds(1));
+        known.answers.take(known.restored);
         names = known.dynamic_names.restore(*saved);
         known.acl.restore(saved->acl);
     }
@@ -154,6 +164,11 @@ const Knowledge& build_knowledge(const Identity& self) {
     const auto everything = [&](catalog::Scope scope) {
         return narrow(list_everything(catalog, self.status), scope);
     };
+    auto& answers = parts.own<connections::LocalAnswers>(
+        connections::LocalAnswers::Rules{self.node.name,
+                                         catalog::dns_question(self.config.dns, self.config.zone),
+                                         self.follows_all(),
+                                         std::bind_front(&catalog::Catalog::find_whole, &catalog)});
     auto* const following = make_following(self, catalog);
     auto& server_requests =
         parts.own<following::ServerRequests>(io, self.core.is_embedded(), self.servers());
@@ -165,7 +180,8 @@ const Knowledge& build_knowledge(const Identity& self) {
     auto& addresses = parts.own<connections::AddressStore>(
         client,
         self.disk,
-        address_options(self, following, std::bind_front(everything, catalog::Scope::plain)));
+        address_options(
+            self, catalog, following, std::bind_front(everything, catalog::Scope::plain)));
     auto& name_waits = parts.own<connections::NameWaits>(
         io, std::bind_front(&connections::AddressStore::ask, &addresses));
     auto& dynamic_names = parts.own<dns_updates::DynamicNames>(client);
@@ -174,6 +190,7 @@ const Knowledge& build_knowledge(const Identity& self) {
     auto& known = parts.own<Knowledge>(client,
                                        clock,
                                        catalog,
+                                       answers,
                                        following,
                                        server_requests,
                                        kv,

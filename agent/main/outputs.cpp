@@ -2,11 +2,16 @@
 #include "agent/main/groups.hpp"
 #include "agent/main/options.hpp"
 
+#include <chrono>
 #include <functional>
 #include <utility>
 
 namespace agent::main {
 namespace {
+
+std::chrono::milliseconds time_to_drop_a_host(const config::Config& config) {
+    return config.coord.session_timeout * 3 / 2;
+}
 
 nss::NameLinkOptions link_options(const Identity& self) {
     auto options = name_link_options(self.config);
@@ -16,9 +21,50 @@ nss::NameLinkOptions link_options(const Identity& self) {
     return options;
 }
 
+connections::SilenceWatch&
+make_silence_watch(const Identity& self, const Knowledge& known, connections::Closer& closer) {
+    const auto& outside = self.environment;
+    const auto& config = self.config;
+    return self.parts.own<connections::SilenceWatch>(
+        outside.io,
+        connections::SilenceNeeds{outside.clocks,
+                                  outside.threads,
+                                  outside.network,
+                                  outside.prober,
+                                  outside.hook_table,
+                                  closer,
+                                  std::bind_front(known.everything, catalog::Scope::plain)},
+        connections::SilenceRules{.node = self.node.name,
+                                  .question = catalog::dns_question(config.dns, config.zone),
+                                  .close_dead = config.connections.close_dead,
+                                  .problem_after = time_to_drop_a_host(config)},
+        config.connections);
+}
+
+connections::OutageWatch& make_outage_watch(const Identity& self,
+                                            const Knowledge& known,
+                                            registry::Registrar& registrar,
+                                            connections::SilenceWatch& silence) {
+    auto& outage = self.parts.own<connections::OutageWatch>(
+        self.environment.io,
+        connections::OutageOptions{
+            self.environment.clocks,
+            registrar,
+            known.answers,
+            std::bind_front(known.everything, catalog::Scope::home),
+            std::bind_front(&extension::Parts::publish_answers, &self.parts),
+            std::bind_front(&connections::SilenceWatch::set_decides_answers, &silence),
+            time_to_drop_a_host(self.config)});
+    registrar.on_write([&known, &outage](auto path) {
+        if (known.following != nullptr) known.following->follow_own(path);
+        outage.note_write(path);
+    });
+    return outage;
+}
+
 }  // namespace
 
-const Outputs& build_outputs(const Identity& self, const Knowledge& known) {
+const Outputs& build_outputs(const Identity& self, const Knowledge& known, const OwnServices& own) {
     auto& parts = self.parts;
     const auto& outside = self.environment;
     const auto& config = self.config;
@@ -36,14 +82,20 @@ const Outputs& build_outputs(const Identity& self, const Knowledge& known) {
                                   outside.threads,
                                   link_options(self),
                                   std::bind_front(known.everything, catalog::Scope::plain));
+    auto& closer = parts.own<connections::Closer>(
+        outside.io, outside.hook_table, config.connections.may_close());
     auto& redirector = parts.own<connections::Redirector>(
         outside.io,
         self.disk,
         connections::RedirectorOptions{outside.clocks,
                                        outside.hook_table,
+                                       closer,
                                        {config.connections, config.data_dir},
                                        catalog::dns_question(config.dns, config.zone)});
-    return parts.own<Outputs>(reports, sinks, polling_sinks, name_links, redirector);
+    auto& silence = make_silence_watch(self, known, closer);
+    auto& outage = make_outage_watch(self, known, own.registrar, silence);
+    return parts.own<Outputs>(
+        reports, sinks, polling_sinks, name_links, closer, redirector, silence, outage);
 }
 
 }  // namespace agent::main

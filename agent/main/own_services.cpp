@@ -56,7 +56,6 @@ void connect_back(const Identity& self, const Knowledge& known, const OwnService
         own.runner.reported(id, found_status(own.registrar.checks().at(id)));
     });
     if (known.following == nullptr) return;
-    own.registrar.on_write([&](auto path) { known.following->follow_own(path); });
     const auto list_names = [&] {
         std::set<std::string> names;
         for (const auto& [id, service] : own.registrar.services())

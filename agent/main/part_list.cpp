@@ -4,7 +4,6 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
-#include "agent/discovery/connections/silence_watch.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
@@ -24,21 +23,6 @@ namespace agent::main {
 namespace {
 
 using Gets = extension::Parts::Catalog;
-
-void add_silence_watch(const Identity& self, const Knowledge& known) {
-    const auto& outside = self.environment;
-    const auto& config = self.config;
-    auto& watch = self.parts.own<connections::SilenceWatch>(
-        outside.io,
-        connections::SilenceNeeds{
-            outside.clocks, outside.threads, outside.network, outside.prober, outside.hook_table},
-        connections::SilenceRules{.node = self.node.name,
-                                  .question = catalog::dns_question(config.dns, config.zone),
-                                  .close_dead = config.connections.close_dead,
-                                  .problem_after = config.coord.session_timeout * 3 / 2},
-        known.restored ? narrow(known.restored, catalog::Scope::plain).get() : nullptr);
-    self.parts.add(watch, Gets::plain_names);
-}
 
 void add_session(const Identity& self, const Knowledge& known, const OwnServices& own) {
     const auto withdraw = [&]() -> coord::Task<bool> {
@@ -172,16 +156,20 @@ void list_readers(const Groups& groups) {
     const auto& known = groups.known;
     const auto& duties = groups.duties;
     auto& parts = self.parts;
-    known.catalog.subscribe_to_all_sites([&](const auto& all) { parts.publish_all_sites(all); });
+    known.catalog.subscribe_to_all_sites([&](const auto& all) {
+        groups.outputs.outage.take(all);
+        parts.publish_all_sites(all);
+    });
     // If the catalog has only a part, DNS and HTTP get more than that.
     if (known.following != nullptr) {
         known.following->show_to(
             [&](const Faces::Shown& shown) { self.process.faces.show(shown); });
         known.following->follow_sinks(self.config.sinks);
-        parts.add(*known.following, Gets::all_sites);
+        parts.add(*known.following, Gets::all_answers);
     }
     parts.listen(self.status);
-    self.process.faces.add_to(parts, known.following != nullptr ? Gets::withheld : Gets::all_sites);
+    self.process.faces.add_to(parts,
+                              known.following != nullptr ? Gets::withheld : Gets::all_answers);
     parts.add(duties.notes);
     parts.add(duties.session_keeper);
     parts.add(known.catalog);
@@ -199,10 +187,10 @@ void list_readers(const Groups& groups) {
         [&](auto name) { return known.catalog.find_node(name); },
         self.config.node_id.empty() ? [&] { self.data.forget_node_id(); }
                                     : std::function<void()>());
-    parts.add(groups.outputs.name_links, Gets::plain_names);
-    parts.add(groups.outputs.redirector, Gets::plain_names);
-    if (self.config.connections.is_virtual || self.config.connections.close_dead)
-        add_silence_watch(self, known);
+    parts.add(groups.outputs.name_links, Gets::plain_answers);
+    parts.add(groups.outputs.closer);
+    parts.add(groups.outputs.redirector, Gets::plain_answers);
+    parts.add(groups.outputs.silence, Gets::plain_names);
     parts.add(known.name_waits);
     if (self.stands_for_master()) parts.add(duties.address_keeper);
 }
@@ -235,7 +223,8 @@ void list_writers(const Groups& groups) {
     if (is_server) parts.add(duties.exchange, Gets::all_sites);
     parts.add(outputs.sink_reports);
     parts.add(outputs.polling_sinks);
-    parts.add(outputs.sinks, Gets::all_sites);
+    parts.add(outputs.sinks, Gets::all_answers);
+    parts.add(outputs.outage);
     parts.add(duties.site_store);
     parts.add(observation);
     if (may_be_master) add_majority_watch(groups);

@@ -7,20 +7,6 @@
 namespace dns {
 namespace {
 
-agent::catalog::Publication without_changes(const agent::catalog::Publication& publication) {
-    return {.index = publication.index,
-            .synced = publication.synced,
-            .connected = publication.connected,
-            .exact = publication.exact,
-            .age = publication.age,
-            .changed_at = publication.changed_at,
-            .services = {},
-            .nodes = {},
-            .directory = publication.directory,
-            .sites = publication.sites,
-            .remote_directory = publication.remote_directory};
-}
-
 // The changed instances of other sites. `before` and `after` may be null.
 std::size_t count_changed_remote(const agent::catalog::ServiceView* before,
                                  const agent::catalog::ServiceView* after) {

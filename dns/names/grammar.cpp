@@ -177,7 +177,15 @@ bool Grammar::map_one_to_service(Place& place) {
     return place.one = true;
 }
 
-std::string_view Grammar::virtual_service(Octets key) { return label_before(key, virtual_label); }
+std::string Grammar::virtual_name(Octets key) {
+    if (!text(key).ends_with(virtual_label)) return {};
+    const auto first = text(key).substr(1, key[0]);
+    if (has_dot(first)) return {};
+    if (!label_before(key, virtual_label).empty()) return std::string(first);
+    const auto service = label_before(key.subspan(1U + key[0]), virtual_label);
+    if (service.empty() || has_dot(service)) return {};
+    return std::string(first) + "." + std::string(service);
+}
 
 std::string_view Grammar::service_of(Octets key) { return label_before(key, service_label); }
 
@@ -327,9 +335,10 @@ std::optional<Labels> Grammar::service_key(std::string_view service) {
     return dotted(fold(service), "service");
 }
 
-std::optional<Labels> Grammar::virtual_key(std::string_view service) {
-    if (!is_service_label(service)) return std::nullopt;
-    return dotted(fold(service), "virtual");
+std::optional<Labels> Grammar::virtual_key(std::string_view name) {
+    const auto dot = name.find('.');
+    if (!is_service_label(name.substr(dot + 1)) || name.starts_with('.')) return std::nullopt;
+    return dotted(fold(name), "virtual");
 }
 
 std::optional<Labels> Grammar::tags_key(const std::vector<std::string>& tags,

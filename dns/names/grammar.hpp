@@ -11,7 +11,7 @@
 //   _<port>._tcp.<service>.service   _<number>._<scheme>.<service>.service
 //   <node>.node         <query>.query         <hex address>.addr        ns
 //   <service>.one       a single address, unless the configuration or DNS UPDATE has the name
-//   <service>.virtual   likewise; only for this host: see VirtualAnswers
+//   [<tag>.]<service>.virtual   likewise; only for this host: see VirtualAnswers
 //   <instance>._<service>._tcp   _<tag>._sub._<service>._tcp   <what>._dns-sd._udp   (RFC 6763)
 //
 // Each can have .<datacenter> before the domain. All spellings of a service share one key. Its tags
@@ -113,8 +113,8 @@ public:
     // The parent of the <service>.one names. It always exists.
     static constexpr std::string_view one_label{"\3one"};
     static constexpr std::string_view virtual_label{"\7virtual"};
-    // Returns the service in the key <service>.virtual; empty for any other key.
-    static std::string_view virtual_service(Octets key);
+    // Returns "db" for the key db.virtual, "primary.db" for primary.db.virtual, and else nothing.
+    static std::string virtual_name(Octets key);
     // Returns the service in the key <service>.service; empty for any other key.
     static std::string_view service_of(Octets key);
     static std::optional<BelowService> split_at_service(std::string_view key);
@@ -138,7 +138,7 @@ public:
 
     // These return lower-case keys, or nothing if DNS cannot represent the name.
     static std::optional<Labels> service_key(std::string_view service);
-    static std::optional<Labels> virtual_key(std::string_view service);
+    static std::optional<Labels> virtual_key(std::string_view name);
     // `tag` is lower-case. Its dots separate labels.
     static std::optional<Labels> tag_key(std::string_view tag, std::string_view service);
     // `tags` are lower-case, and have no dots. Only tags_together_max of them are combined.

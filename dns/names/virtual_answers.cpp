@@ -60,10 +60,13 @@ void VirtualAnswers::set_interfaces(const agent::net::OwnAddresses& addresses, s
 
 bool VirtualAnswers::claims(Octets key) const {
     constexpr std::string_view wildcard{"\1*\7virtual"};
-    if (Grammar::virtual_service(key).empty()) return false;
+    if (Grammar::virtual_name(key).empty()) return false;
     const auto* own = zone_.find(Space::forward, key);
     if (own != nullptr && own->has_records()) return false;
-    return !zone_.has_wildcards() || zone_.find(Space::forward, octets(wildcard)) == nullptr;
+    if (!zone_.has_wildcards()) return true;
+    const auto of_parent = std::string("\1*").append(text(key.subspan(1U + key[0])));
+    return zone_.find(Space::forward, octets(wildcard)) == nullptr &&
+           zone_.find(Space::forward, octets(of_parent)) == nullptr;
 }
 
 std::optional<agent::net::Ipv4> VirtualAnswers::address_of(std::string_view service) const {

@@ -29,7 +29,7 @@ public:
     // `now`: as Client::now.
     void set_interfaces(const agent::net::OwnAddresses& addresses, std::uint32_t now);
 
-    // Whether the key is <service>.virtual, and no other name wins.
+    // Whether the key is [<tag>.]<service>.virtual, and no other name wins.
     [[nodiscard]] bool claims(Octets key) const;
     // Null if the service has no address.
     [[nodiscard]] const Answers* find(Octets key) const { return table_.find(Space::forward, key); }

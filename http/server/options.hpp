@@ -13,6 +13,7 @@
 #include "agent/base/net/servers.hpp"
 #include "agent/cluster/rights/permissions.hpp"
 #include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/connections/targets.hpp"
 #include "agent/status/overview/advice.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
@@ -85,6 +86,10 @@ struct ServerOptions {
     // The address that DNS has for <service>.virtual; any thread.
     std::function<std::optional<agent::net::Ipv4>(std::string_view service)> find_virtual =
         [](auto) { return std::nullopt; };
+    // Where this host sends the connections to a service; agent thread.
+    std::function<std::vector<agent::connections::Destination>(const agent::catalog::ServiceView&)>
+        explain_destinations =
+            [](const auto&) { return std::vector<agent::connections::Destination>(); };
     // The file that declares the service with this id; agent thread.
     std::function<std::string(const std::string& id)> find_declaration = [](const auto&) {
         return "the configuration";

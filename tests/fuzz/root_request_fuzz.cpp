@@ -19,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     if (const auto all = agent::connections::parse_redirections(fuzz::Input(bytes, size).rest())) {
         fuzz::expect(agent::connections::parse_redirections(encode(*all)) == all);
         for (const auto& each : *all)
-            fuzz::expect(make_slots(each.of_host).size() == each.of_host.size());
+            fuzz::expect(make_slots(each.any.of_host).size() == each.any.of_host.size());
     }
     if (const auto dead =
             agent::connections::decode_close_request(fuzz::Input(bytes, size).rest())) {

@@ -64,7 +64,7 @@ def said(process, seconds):
     return process.stdout.readline().decode().strip() if select.select([process.stdout], [], [], seconds)[0] else None
 
 
-class CloseDead(BareHosts):
+class ThreeHosts(BareHosts):
     """The first host has the core and the clients. The second has an instance of web, and an agent. The third has only an instance."""
 
     count = 3
@@ -120,6 +120,20 @@ class CloseDead(BareHosts):
     def unreachable(self, host):
         lines = json.loads(host.roster("status", "--json", fails=None).stdout or "{}").get("Wrong") or []
         return [line["Why"] for line in lines if "cannot reach" in line["Why"]]
+
+
+class CloseDead(ThreeHosts):
+    def test_an_instance_behind_a_firewall_that_resets_is_reported_and_keeps_its_connections(self):
+        self.start_here()
+        self.register(self.there, self.spare)
+        idle = self.client("idle")
+
+        self.there.machine.rule("add rule inet faults in tcp dport 8080 tcp flags syn reject with tcp reset")
+
+        wait_until("it tells", lambda: self.here.run("curl", f"{self.there.address}:8080") and self.unreachable(self.here))
+        self.assertIsNone(said(idle, 0))
+        self.there.machine.heal()
+        wait_until("it is back", lambda: not self.unreachable(self.here))
 
     def test_a_silent_instance_costs_little_and_every_host_tells(self):
         self.spare.configure(f'[coord]\nconnect = "{self.here.address}:2181"\n')
@@ -209,7 +223,7 @@ class CloseDead(BareHosts):
             flush chain inet faults in
             add rule inet faults in tcp dport 8080 tcp sport @tried add @back { ip saddr }
             add rule inet faults in tcp dport 8080 ip saddr != @back add @tried { tcp sport } drop""")
-        wait_until("it is back", lambda: "silent=0" in self.here.log())
+        wait_until("it is back", lambda: "unreachable=0" in self.here.log())
 
         self.there.machine.heal()
         self.there.machine.deafen(self.here.machine)
@@ -225,7 +239,7 @@ class CloseDead(BareHosts):
         self.there.machine.lose(5), self.here.machine.lose(5)
 
         self.assertIsNone(said(busy, float(os.environ.get("TEST_LOSS_SECONDS", "3"))))
-        self.assertNotIn("silent instances changed", self.here.log())
+        self.assertNotIn("unreachable instances changed", self.here.log())
 
 
 if __name__ == "__main__":

@@ -237,6 +237,7 @@ class OneAgent(unittest.TestCase, Covering):
         api.expect(404, "GET", "hosts/nobody")
         api.get("clients/web")
         api.expect(404, "GET", "clients/nothing")
+        api.get("destinations/web")
         api.get("/metrics")
         self.assertEqual(api.get("openapi"), DOCUMENT)
         self.expect_covered("status", self.succeeded)

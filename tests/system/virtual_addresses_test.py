@@ -120,7 +120,7 @@ class Addresses(Cluster):
         self.reports(self.server, "differ between hosts")
         self.assertEqual(rcode(small, "c"), "NXDOMAIN")
 
-    def test_after_a_restore_no_service_gets_an_address_that_the_backup_lacks(self):
+    def test_after_a_restore_a_younger_service_keeps_its_address_and_no_other_gets_it(self):
         client = self.client()
         register(client, 80)
         web = address(client, "web")
@@ -136,6 +136,9 @@ class Addresses(Cluster):
 
         self.assertNotIn(address(client, "new"), (lost, web))
         self.assertEqual(address(client, "web"), web)
+        register(self.server, 81, "lost")
+        leads_to({81}, lost)
+        self.assertEqual(address(client, "lost"), lost)
 
     def test_a_host_that_follows_what_it_asks_for_keeps_a_service_that_a_program_has_resolved(self):
         for name in ("web", "other", "gone"):
@@ -147,6 +150,8 @@ class Addresses(Cluster):
 
         [web] = client.addresses(f"web.virtual.{DOMAIN}")
         self.assertEqual(virtual_test.draws(web), {80})
+        register(self.server, 80, Tags=["v2"])
+        self.assertEqual(virtual_test.draws(address(client, "v2.web")), {80})
         self.assertEqual([rcode(client, name) for name in ("gone", "never")], ["NOERROR", "NXDOMAIN"])
         self.assertEqual(client.get("/v1/health/service/other?index=1&wait=1ms").status, 200)
 

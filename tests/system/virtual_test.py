@@ -8,6 +8,7 @@ import contextlib
 import errno
 import os
 import pathlib
+import select
 import shutil
 import socket
 import subprocess
@@ -208,6 +209,107 @@ class Redirecting(Case):
         self.assertEqual(draws("100.99.0.2", in_group("some")), {UNTOUCHED})
 
 
+class WithOtherFeatures(Case):
+    def listen(self):
+        server = self.enterContext(socket.create_server((HERE, 0)))
+        return server.getsockname()[1]
+
+    def address(self, agent, name):
+        return wait_until(f"{name} has an address", lambda: agent.addresses(f"{name}.virtual.roster.internal"))[0]
+
+    def connect(self, address):
+        return self.enterContext(socket.create_connection((address, 1), PATIENCE))
+
+    def test_connections_to_a_tag_end_when_another_instance_has_it(self):
+        agent = self.start("virtual = true\nclose_dead = true")
+        old, new = self.listen(), self.listen()
+        register(agent, old, "db", Tags=["primary"])
+        plain, primary = self.address(agent, "db"), self.address(agent, "Primary.db")
+        self.assertEqual([agent.dig(f"{name}.virtual.roster.internal")[0] for name in ("other.db", "primary.none", "a.primary.db")], ["NXDOMAIN"] * 3)
+        by_tag, by_name = self.connect(primary), self.connect(plain)
+
+        register(agent, old, "db")
+        leads_to({REFUSED}, primary)
+        self.assertEqual(select.select([by_tag], [], [], 0.3)[0], [])
+        register(agent, new, "db", Tags=["primary"])
+
+        by_tag.settimeout(10 * PATIENCE)
+        self.assertRaises((ConnectionResetError, ConnectionAbortedError), by_tag.recv, 1)
+        self.assertEqual([draws(primary), select.select([by_name], [], [], 0)[0]], [{new}, []])
+        agent.kill()
+        self.assertEqual(self.address(self.start("virtual = true\nclose_dead = true"), "primary.db"), primary)
+
+    def test_a_named_port_is_reached_or_refused_and_goes_with_its_instance(self):
+        def ports(asked):
+            with socket.socket(type=socket.SOCK_DGRAM) as udp:
+                return {udp.connect_ex((WEB, asked)) or udp.getpeername()[1] for _ in range(100)}
+
+        agent = self.start()
+        register(agent, 9000, Ports=[{"Name": "main", "Port": 9000, "Default": True}, {"Name": "admin", "Port": 9001}, {"Name": "top", "Port": 65535}])
+        register(agent, 9100)
+        leads_to({9000, 9100})
+        self.assertEqual([ports(9001), ports(65535), ports(9000)], [{9001}, {65535}, {9000, 9100}])
+
+        agent.put("/v1/agent/service/maintenance/web-9000?enable=true")
+        leads_to({9100})
+        self.assertEqual(ports(9001), {REFUSED})
+        agent.put("/v1/agent/service/deregister/web-9000")
+        wait_until("the port is like any other", lambda: ports(9001) == ports(65535) == {9100})
+
+    def test_a_connected_udp_socket_hears_its_virtual_address_and_follows_the_instances(self):
+        def ask(client, server, to):
+            client.sendto(b"?", to)
+            server.sendto(b"!", server.recvfrom(1)[1])
+            return client.recvfrom(1)[1][:2]
+
+        def make_socket(family=socket.AF_INET):
+            made = self.enterContext(socket.socket(family, socket.SOCK_DGRAM))
+            made.settimeout(10 * PATIENCE)
+            return made
+
+        agent, first, second = self.start(), make_socket(), make_socket()
+        first.bind((HERE, 1000)), second.bind((HERE, 2000))
+        register(agent, 1000)
+        leads_to({1000})
+        clients = {(WEB, 53): make_socket(), (f"::ffff:{WEB}", 53): make_socket(socket.AF_INET6), (HERE, 1000): make_socket()}
+        for to, client in clients.items():
+            client.connect((WEB, 53) if client.family == socket.AF_INET else to)
+            client.connect(to)
+            self.assertEqual(ask(client, first, to), to)
+
+        register(agent, 2000)
+        agent.put("/v1/agent/service/deregister/web-1000")
+
+        direct = clients.pop((HERE, 1000))
+        for to, client in clients.items():
+            wait_until("the socket has moved", lambda: client.getpeername()[1] == 2000)
+            self.assertEqual(ask(client, second, to), to)
+        self.assertEqual(direct.getpeername(), (HERE, 1000))
+
+    def test_an_instance_that_refuses_is_left_out_and_named_until_it_accepts(self):
+        def fails():
+            with socket.socket() as client:  # The kernel forgets the port of a blocking socket.
+                return client.connect_ex((WEB, 80)) != 0
+
+        def shown():
+            return {row["Address"]: (row["Percent"], row["Unreachable"]) for row in agent.get("/v1/roster/destinations/web").json()}
+
+        agent, good = self.start(), self.listen()
+        register(agent, good), register(agent, 1000), register(agent, 1001, "unused")
+        leads_to({good, 1000})
+
+        wait_until("it is left out", lambda: not fails() and draws() == {good}, every=0.02)
+
+        self.assertEqual(shown(), {f"{HERE}:{good}": (100, False), f"{HERE}:1000": (0, True)})
+        table = subprocess.run([BINARY, "services", "web", "--http-addr", f"127.0.0.1:{agent.http_port}"], capture_output=True, text=True).stdout
+        self.assertRegex(table, rf"web.virtual +one +web-1000 +{HERE}:1000 +none +\w")
+        metrics = agent.get("/metrics").body.decode()
+        for sample in 'roster_virtual_targets{name="web"} 1', "roster_unreachable_instances 1", f'address="{HERE}:1000",why="refused"}} 1':
+            self.assertIn(sample, metrics)
+        self.enterContext(socket.create_server((HERE, 1000)))
+        leads_to({good, 1000})
+
+
 class BadInput(Case):
     def test_a_range_that_overlaps_a_route_is_refused(self):
         subprocess.run("ip route add 198.19.3.0/24 dev lo".split(), check=True)
@@ -346,6 +448,22 @@ class RootHelper(Case):
         agent.kill()
         self.start_agent("virtual = false")
         wait_until("the pins are gone", lambda: not PINS.exists())
+
+    def test_it_moves_the_udp_socket_of_a_program_and_refuses_a_malformed_question(self):
+        self.start_helper()
+        agent = self.start_agent(more=service(1000))
+        leads_to({1000})
+        udp = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        udp.connect((WEB, 53))
+        with socket.socket() as tcp:
+            tcp.connect_ex((WEB, 80))
+        here = int.from_bytes(socket.inet_aton(HERE))
+        self.assertEqual([self.ask(f"used {here} 999 1000").strip(), self.ask(f"used {here} x")[0]], ["+1000", "-"])
+
+        self.ask(f"redirect c{int.from_bytes(socket.inet_aton(WEB))} 1 {here} 2000 1 0 ")
+
+        self.assertEqual(udp.getpeername(), (HERE, 2000))
+        agent.kill()
 
     def test_slow_sinks_delay_no_change_and_their_commands_lack_the_capabilities(self):
         sinks = "".join(

@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <linux/btf.h>
 #include <string_view>
 #include <sys/syscall.h>
 #include <system_error>
@@ -31,7 +32,17 @@ struct Attributes : std::array<::bpf_attr, 1> {
 std::uint64_t pointer_to(const void* memory) { return reinterpret_cast<std::uintptr_t>(memory); }
 std::uint32_t number_of(const Handle& handle) { return static_cast<std::uint32_t>(handle.get()); }
 
-Attributes for_entry(const Handle& map, const std::uint64_t* key, const void* value) {
+Attributes for_map(::bpf_map_type type, const char* name, std::uint32_t value_bytes) {
+    Attributes attributes;
+    attributes->map_type = type;
+    attributes->key_size = sizeof(std::uint64_t);
+    attributes->value_size = value_bytes;
+    attributes->map_flags = BPF_F_NO_PREALLOC;
+    std::string_view(name).copy(attributes->map_name, BPF_OBJ_NAME_LEN - 1);
+    return attributes;
+}
+
+Attributes for_entry(const Handle& map, const void* key, const void* value) {
     Attributes attributes;
     attributes->map_fd = number_of(map);
     attributes->key = pointer_to(key);
@@ -71,14 +82,48 @@ Handle open_pin(const std::filesystem::path& path) {
 }
 
 Handle make_hash_map(const char* name, std::uint32_t value_bytes, std::uint32_t entries_max) {
-    Attributes attributes;
-    attributes->map_type = BPF_MAP_TYPE_HASH;
-    attributes->key_size = sizeof(std::uint64_t);
-    attributes->value_size = value_bytes;
+    auto attributes = for_map(BPF_MAP_TYPE_HASH, name, value_bytes);
     attributes->max_entries = entries_max;
-    attributes->map_flags = BPF_F_NO_PREALLOC;
-    std::string_view(name).copy(attributes->map_name, BPF_OBJ_NAME_LEN - 1);
     return Handle(attributes.must(BPF_MAP_CREATE, "create a BPF map"));
+}
+
+Handle make_recent_set(const char* name, std::uint32_t entries_max) {
+    auto attributes = for_map(BPF_MAP_TYPE_LRU_HASH, name, 1);
+    attributes->max_entries = entries_max;
+    attributes->map_flags = 0;
+    return Handle(attributes.must(BPF_MAP_CREATE, "create a BPF map"));
+}
+
+// The kernel demands the types of key and value: an int, and an array of them.
+Handle make_socket_map(const char* name, std::uint32_t value_bytes) {
+    struct Types {
+        ::btf_type number{1, BTF_KIND_INT << 24U, {sizeof(int)}};
+        std::uint32_t number_bits = 8 * sizeof(int);
+        ::btf_type array{0, BTF_KIND_ARRAY << 24U, {0}};
+        ::btf_array elements{1, 1, 0};
+    };
+    struct {
+        ::btf_header header{
+            BTF_MAGIC, BTF_VERSION, 0, sizeof header, 0, sizeof(Types), sizeof(Types), 8};
+        Types types;
+        std::array<char, 8> names{0, 'i', 'n', 't'};
+    } description;
+    description.types.elements.nelems = value_bytes / sizeof(int);
+    Attributes load;
+    load->btf = pointer_to(&description);
+    load->btf_size = sizeof description;
+    const Handle types(load.must(BPF_BTF_LOAD, "describe a BPF map"));
+
+    auto attributes = for_map(BPF_MAP_TYPE_SK_STORAGE, name, value_bytes);
+    attributes->key_size = sizeof(int);
+    attributes->btf_fd = number_of(types);
+    attributes->btf_key_type_id = 1;
+    attributes->btf_value_type_id = 2;
+    return Handle(attributes.must(BPF_MAP_CREATE, "create a BPF map"));
+}
+
+bool read_of_socket(const Handle& map, int socket, void* value) {
+    return for_entry(map, &socket, value).send(BPF_MAP_LOOKUP_ELEM) == 0;
 }
 
 std::uint32_t map_id(const Handle& map) { return read_info<::bpf_map_info>(map).id; }

@@ -41,11 +41,17 @@ Handle open_pin(const std::filesystem::path& path);  // not open if there is non
 
 // All keys have 8 bytes. Memory for an entry is taken when it is written.
 Handle make_hash_map(const char* name, std::uint32_t value_bytes, std::uint32_t entries_max);
+// The same as a set that forgets the key which has been unused for longest.
+Handle make_recent_set(const char* name, std::uint32_t entries_max);
 std::uint32_t map_id(const Handle& map);
 bool read_entry(const Handle& map, std::uint64_t key, void* value);
 bool write_entry(const Handle& map, std::uint64_t key, const void* value);  // false: it is full
 void erase_entry(const Handle& map, std::uint64_t key);
 std::vector<std::uint64_t> list_keys(const Handle& map);
+
+// A value for each socket, which goes with its socket. `value_bytes` is a multiple of 4.
+Handle make_socket_map(const char* name, std::uint32_t value_bytes);
+bool read_of_socket(const Handle& map, int socket, void* value);
 
 Handle load_program(const char* name, ::bpf_attach_type call, const std::vector<::bpf_insn>& code);
 

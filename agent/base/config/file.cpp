@@ -136,6 +136,8 @@ Kind<net::Ipv4Range> virtual_range() {
 void read_connections(TableReader& in, ConnectionsConfig& connections) {
     in.take("virtual", connections.is_virtual, boolean());
     in.take("close_dead", connections.close_dead, boolean());
+    in.take(
+        "close_hung", connections.close_hung, duration(milliseconds(0), std::chrono::hours(24)));
     in.take("range", connections.range, virtual_range());
     // A znode's path has the same rules: absolute, without "." and "..".
     in.take("cgroup",

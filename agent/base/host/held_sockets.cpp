@@ -50,21 +50,6 @@ bool runs_in_group(::pid_t process, const std::string& control_group) {
     return false;
 }
 
-// Calls `use` with a copy of the descriptor, if that is still the same socket.
-template <class Use>
-bool borrow_socket(const SocketHolder& holder, std::uint64_t inode, Use use) {
-    const auto process = static_cast<int>(::syscall(SYS_pidfd_open, holder.process, 0));
-    if (process < 0) return false;
-    const auto copy = static_cast<int>(::syscall(SYS_pidfd_getfd, process, holder.descriptor, 0));
-    ::close(process);
-    if (copy < 0) return false;
-    struct ::stat status {};
-    const bool is_used = ::fstat(copy, &status) == 0 && S_ISSOCK(status.st_mode) &&
-                         status.st_ino == inode && use(copy);
-    ::close(copy);
-    return is_used;
-}
-
 constexpr std::size_t probed_per_peer = 4;
 constexpr int probe_rounds = 2;
 // A peer answers two probes a second at most, and none is sent before a second of silence.
@@ -137,12 +122,29 @@ SocketHolders find_holders(const std::vector<::pid_t>& processes,
     return holders;
 }
 
-std::vector<TcpConnection> list_connections_of(::pid_t process) {
+bool borrow_socket(const SocketHolder& holder,
+                   std::uint64_t inode,
+                   const std::function<bool(int socket)>& use) {
+    const auto process = static_cast<int>(::syscall(SYS_pidfd_open, holder.process, 0));
+    if (process < 0) return false;
+    const auto copy = static_cast<int>(::syscall(SYS_pidfd_getfd, process, holder.descriptor, 0));
+    ::close(process);
+    if (copy < 0) return false;
+    struct ::stat status {};
+    const bool is_used = ::fstat(copy, &status) == 0 && S_ISSOCK(status.st_mode) &&
+                         status.st_ino == inode && use(copy);
+    ::close(copy);
+    return is_used;
+}
+
+std::vector<TcpConnection> list_connections_of(::pid_t process, Transport transport) {
+    const auto* const table = transport == Transport::tcp ? "tcp" : "udp";
     std::vector<TcpConnection> connections;
-    for (const auto* table : {"tcp", "tcp6"}) {
-        std::ifstream file(fmt::format("/proc/{}/net/{}", process, table));
+    for (const auto* family : {"", "6"}) {
+        std::ifstream file(fmt::format("/proc/{}/net/{}{}", process, table, family));
         std::ranges::copy(parse_tcp_table(file), std::back_inserter(connections));
     }
+    std::erase_if(connections, [](const auto& one) { return one.peer.port() == 0; });
     return connections;
 }
 

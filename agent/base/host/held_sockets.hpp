@@ -1,8 +1,8 @@
 #pragma once
-// Reaches TCP sockets through the processes that hold them, in any network namespace.
+// Reaches sockets through the processes that hold them, in any network namespace.
 //
 // Fed by:  /proc.
-// Read by: connections/closing.
+// Read by: connections/closing and udp_sockets.
 // Thread:  any. Reads the descriptors of many processes: not on the agent thread.
 // Holds:   only sockets that the caller has named are borrowed, and only for a moment.
 // Fails:   without CAP_SYS_PTRACE and pidfd_getfd() (Linux 5.6), it finds and resets nothing of
@@ -12,6 +12,7 @@
 #include "agent/base/host/sockets.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -37,8 +38,14 @@ GroupProcesses list_group_processes(const std::string& control_group);
 SocketHolders find_holders(const std::vector<::pid_t>& processes,
                            const std::set<std::uint64_t>& inodes);
 
+// Calls `use` with a copy of the descriptor, if that is still the same socket. Returns its result.
+bool borrow_socket(const SocketHolder& holder,
+                   std::uint64_t inode,
+                   const std::function<bool(int socket)>& use);
+
 // The connections of the process's network namespace, with `peer`, `inode` and `user` only.
-std::vector<TcpConnection> list_connections_of(::pid_t process);
+std::vector<TcpConnection> list_connections_of(::pid_t process,
+                                               Transport transport = Transport::tcp);
 // As read_times(). Returns false if the socket cannot be reached.
 bool read_held_times(const SocketHolder& holder, TcpConnection& connection);
 // Has the kernel send keepalive probes on a few of the connections to each peer, waits 1.2 s, and

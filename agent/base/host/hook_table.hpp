@@ -1,7 +1,7 @@
 #pragma once
 // The kernel's table of virtual addresses, and the closing of connections to dead instances.
 //
-// Fed by:  Redirector and SilenceWatch. connections/root_duty has the verbs, and the Linux side.
+// Fed by:  Redirector, SilenceWatch and Closer. connections/root_duty has the verbs, and the Linux side.
 // Fails:   with a message that says what to do.
 
 #include "agent/base/host/interface.hpp"

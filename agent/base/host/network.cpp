@@ -73,6 +73,9 @@ public:
     [[nodiscard]] std::optional<std::uint64_t> count_tcp_timeouts() const override {
         return host::count_tcp_timeouts();
     }
+    [[nodiscard]] std::unique_ptr<FailedConnects> watch_failed_connects() const override {
+        return make_linux_failed_connects();
+    }
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 //
 // Thread:  any.
 
+#include "agent/base/host/failed_connects.hpp"
 #include "agent/base/host/interface.hpp"
 #include "agent/base/host/sockets.hpp"
 #include "agent/base/net/interfaces.hpp"
@@ -11,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -37,6 +39,7 @@ public:
     [[nodiscard]] virtual coord::Result<void>
     visit_connections(const std::function<void(const TcpConnection&)>& visit) const = 0;
     [[nodiscard]] virtual std::optional<std::uint64_t> count_tcp_timeouts() const = 0;
+    [[nodiscard]] virtual std::unique_ptr<FailedConnects> watch_failed_connects() const = 0;
 
     // The ports of the listeners of both transports.
     [[nodiscard]] coord::Result<std::set<std::uint16_t>> open_ports() const;

@@ -69,11 +69,6 @@ tcp::endpoint read_endpoint(int family, const ::__be32* address, ::__be16 port) 
     return as_ipv4({ip::address_v6(octets), ntohs(port)});
 }
 
-// Where the connection goes.
-tcp::endpoint peer_of(const ::inet_diag_msg& socket) {
-    return read_endpoint(socket.idiag_family, socket.id.idiag_dst, socket.id.idiag_dport);
-}
-
 template <class T>
 const T& content_of(const ::nlmsghdr& message) {
     return *reinterpret_cast<const T*>(reinterpret_cast<const char*>(&message) + NLMSG_HDRLEN);
@@ -140,7 +135,7 @@ coord::Result<Connections> list(ConnectionCounts& counts, bool keep) {
         request.what.id.idiag_dport = common_port(counts);
         const auto asked = DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
             const auto& socket = content_of<::inet_diag_msg>(message);
-            const auto found = counts.find(peer_of(socket));
+            const auto found = counts.find(find_peer(socket));
             if (found != counts.end()) {
                 ++found->second;
                 if (keep) kept.push_back(socket);
@@ -274,6 +269,21 @@ std::optional<SocketRow> parse_socket_row(const std::string& line) {
     return row;
 }
 
+// The file has pairs of lines: one of names, and then one of their values.
+std::optional<std::uint64_t> read_counter(const char* path, std::string_view name) {
+    std::ifstream file(path);
+    for (std::string names, values; std::getline(file, names) && std::getline(file, values);) {
+        const auto at = names.find(name);
+        if (at == std::string::npos) continue;
+        std::istringstream words(values);
+        names.resize(at + 1);
+        for (auto before = std::count(names.begin(), names.end(), ' '); before > 0; --before)
+            words.ignore(static_cast<std::streamsize>(values.size()), ' ');
+        if (std::uint64_t count = 0; words >> count) return count;
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 std::string root_of_groups() {
@@ -297,7 +307,7 @@ coord::Result<void> close_connections(ConnectionCounts& counts) {
 coord::Result<void> visit_connections(const std::function<void(const TcpConnection&)>& visit) {
     return dump_connections(true, [&](const ::nlmsghdr& message) {
         const auto& socket = content_of<::inet_diag_msg>(message);
-        TcpConnection connection{.peer = peer_of(socket),
+        TcpConnection connection{.peer = find_peer(socket),
                                  .inode = socket.idiag_inode,
                                  .user = socket.idiag_uid,
                                  .control_group = group_of(message),
@@ -331,20 +341,16 @@ coord::Result<void> read_times(int socket, TcpConnection& connection) {
     return {};
 }
 
-// The file has a line of names, and then a line of their values.
 std::optional<std::uint64_t> count_tcp_timeouts() {
-    std::ifstream file("/proc/net/netstat");
-    std::string names;
-    std::string values;
-    if (!std::getline(file, names) || !std::getline(file, values)) return std::nullopt;
-    const auto name = names.find(" TCPTimeouts ");
-    if (name == std::string::npos) return std::nullopt;
-    std::istringstream words(values);
-    names.resize(name + 1);
-    for (auto before = std::count(names.begin(), names.end(), ' '); before > 0; --before)
-        words.ignore(static_cast<std::streamsize>(values.size()), ' ');
-    std::uint64_t count = 0;
-    return words >> count ? std::optional(count) : std::nullopt;
+    return read_counter("/proc/net/netstat", " TCPTimeouts ");
+}
+
+std::optional<std::uint64_t> count_failed_connects() {
+    return read_counter("/proc/net/snmp", " AttemptFails ");
+}
+
+Endpoint find_peer(const ::inet_diag_msg& socket) {
+    return read_endpoint(socket.idiag_family, socket.id.idiag_dst, socket.id.idiag_dport);
 }
 
 coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far) {
@@ -366,7 +372,7 @@ coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far) {
     const auto asked = kernel.ask(request, [&](const ::nlmsghdr& message) {
         const auto& socket = content_of<::inet_diag_msg>(message);
         // Without a connection, the kernel finds a listener at the client's port.
-        if (peer_of(socket) != server || ntohs(socket.id.idiag_sport) != client.port())
+        if (find_peer(socket) != server || ntohs(socket.id.idiag_sport) != client.port())
             return false;
         opener = opener_of(message);
         return false;
@@ -382,7 +388,7 @@ coord::Result<std::vector<Opener>> find_openers(const ConnectionCounts& to) {
         auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
         request.what.id.idiag_dport = common_port(to);
         const auto asked = DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
-            if (to.contains(peer_of(content_of<::inet_diag_msg>(message))))
+            if (to.contains(find_peer(content_of<::inet_diag_msg>(message))))
                 openers.push_back(opener_of(message));
             return openers.size() < connections_max;
         });

@@ -22,6 +22,8 @@
 #include <string>
 #include <vector>
 
+struct inet_diag_msg;
+
 namespace agent::host {
 
 using Endpoint = boost::asio::ip::tcp::endpoint;
@@ -55,6 +57,10 @@ coord::Result<std::size_t> abort_connections(const std::set<std::uint64_t>& inod
 coord::Result<void> read_times(int socket, TcpConnection& connection);
 // How often a retransmission timer has expired in this network namespace. This is cheap to ask.
 std::optional<std::uint64_t> count_tcp_timeouts();
+// The same for connections that have failed to open.
+std::optional<std::uint64_t> count_failed_connects();
+// Where the connection goes.
+Endpoint find_peer(const ::inet_diag_msg& socket);
 
 // The TCP ports on which the processes of a control group listen, such as "/system.slice/web.service".
 // The sockets that systemd has opened for them are not among these.

@@ -374,6 +374,10 @@ std::map<std::string, TaggedAddress> PackedRecord::tagged_addresses() const {
     return get<&ServiceDefinition::tagged_addresses, std::map<std::string, TaggedAddress>>();
 }
 
+std::vector<NamedPort> PackedRecord::ports() const {
+    return get<&ServiceDefinition::ports, std::vector<NamedPort>>();
+}
+
 std::optional<DnsOrigin> PackedRecord::dns() const {
     return get<&InstanceRecord::dns, std::optional<DnsOrigin>>();
 }

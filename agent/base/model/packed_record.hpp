@@ -59,6 +59,7 @@ public:
     [[nodiscard]] std::vector<std::string_view> tags() const;
     [[nodiscard]] std::map<std::string, std::string> meta() const;
     [[nodiscard]] std::map<std::string, TaggedAddress> tagged_addresses() const;
+    [[nodiscard]] std::vector<NamedPort> ports() const;
     [[nodiscard]] std::optional<DnsOrigin> dns() const;
     [[nodiscard]] std::optional<Drain> drain() const;
     [[nodiscard]] std::vector<Check> checks() const;

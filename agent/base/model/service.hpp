@@ -70,8 +70,8 @@ struct ServiceDefinition {
     std::string name;
     std::string address;  // empty: the node's
     std::uint16_t port = 0;
-    std::vector<NamedPort> ports;  // kept for clients; answers use `port`
-    std::string socket_path;       // likewise
+    std::vector<NamedPort> ports;  // for virtual addresses; answers use `port`
+    std::string socket_path;       // kept for clients
     std::string unit;              // of systemd: registered only while it is active
     std::vector<std::string> tags;
     std::map<std::string, std::string> meta;

@@ -51,6 +51,11 @@ Health found_health(const Check& check) {
     return check.status.output.starts_with(tag_is_given) ? Health::passing : Health::critical;
 }
 
+bool is_role_of_one(std::string_view tag) {
+    const auto word = fold_case(tag);
+    return word == "primary" || word == "master" || word == "leader";
+}
+
 void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags) {
     for (const auto& check : checks) {
         const auto tag = fold_case(check.definition.tag);

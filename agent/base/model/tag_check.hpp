@@ -11,6 +11,7 @@
 #include "agent/base/model/check.hpp"
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace agent {
@@ -24,6 +25,9 @@ bool would_flip(const Check& check, Health result);
 // The last result, and its health alone.
 CheckStatus found_status(const Check& check);
 Health found_health(const Check& check);
+
+// Whether only one instance should have this tag: `primary`, `master` or `leader`, in any case.
+bool is_role_of_one(std::string_view tag);
 
 // Removes the tags that these checks decide about, and adds those whose checks all pass.
 void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags);

@@ -216,6 +216,30 @@ void print_virtual_name(const Console& console, const net::HttpReply& reply) {
                 << printable(reply.find("X-Roster-Virtual-Address")) << "), on any port.\n";
 }
 
+Row read_destination(const JsonReader& in) {
+    const auto name = in.text("Name");
+    const auto percent = in.number("Percent");
+    const auto share = percent == 0 ? "<1%" : std::to_string(percent) + "%";
+    return {or_dash(name),
+            in.text("Node"),
+            in.text("ID"),
+            in.text("Address"),
+            name.empty()      ? "-"
+            : in.flag("Used") ? share
+                              : "none",
+            in.text("Why")};
+}
+
+// Says nothing if the agent does not know.
+void print_destinations(const Console& console, const ServicesOptions& options) {
+    const auto path = "/v1/roster/destinations/" + coord::percent_encode(options.name);
+    auto read = read_objects(ApiClient(options.http_addr).get(path), read_destination);
+    auto* const rows = std::get_if<std::vector<Row>>(&read);
+    if (rows == nullptr || rows->empty()) return;
+    rows->insert(rows->begin(), {"FROM THIS HOST", "NODE", "ID", "ADDRESS", "SHARE", "REMARK"});
+    console.out << "\n" << format_table(std::move(*rows));
+}
+
 ApiResult ask_instances(const ServicesOptions& options) {
     const auto more =
         options.site.empty() ? "explain" : "dc=" + coord::percent_encode(options.site);
@@ -279,7 +303,10 @@ int print_instances(const Console& console, const ServicesOptions& options) {
         console.out << format_table(rows);
     }
     if (!options.json) print_virtual_name(console, std::get<net::HttpReply>(reply));
-    if (!options.json && options.site.empty()) print_gone(console, options);
+    if (!options.json && options.site.empty()) {
+        print_destinations(console, options);
+        print_gone(console, options);
+    }
     if (!instances.empty()) return exit_ok;
     const auto* kind = options.passing ? "no passing instances of " : "no instances of ";
     return complain(console, "services", {exit_not_found, kind + options.name});

@@ -73,6 +73,20 @@ struct Publication {
     std::shared_ptr<const NameList> remote_directory = {};  // as `directory`, of other sites
 };
 
+inline Publication without_changes(const Publication& publication) {
+    return {.index = publication.index,
+            .synced = publication.synced,
+            .connected = publication.connected,
+            .exact = publication.exact,
+            .age = publication.age,
+            .changed_at = publication.changed_at,
+            .services = {},
+            .nodes = {},
+            .directory = publication.directory,
+            .sites = publication.sites,
+            .remote_directory = publication.remote_directory};
+}
+
 using CatalogSubscriber = std::function<void(const std::shared_ptr<const Publication>&)>;
 
 struct CatalogOptions {

@@ -1,6 +1,7 @@
 // Tested by: tests/system/virtual_addresses_test.py
 #include "agent/discovery/connections/address_store.hpp"
 
+#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/connections/saved_addresses.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
@@ -25,6 +26,14 @@ Parsed<SavedAddresses> load_addresses(const std::filesystem::path& path) {
         if (unreadable.code() == std::errc::no_such_file_or_directory) return {};
         return {std::nullopt, unreadable.what()};
     }
+}
+
+bool may_have_tag(const catalog::InstanceView& instance, const std::string& tag) {
+    const auto decides = [&](const Check& check) {
+        return catalog::is_same_name(check.definition.tag, tag);
+    };
+    return catalog::has_tag(instance, tag) ||
+           std::ranges::any_of(instance.record.checks(), decides);
 }
 
 }  // namespace
@@ -99,19 +108,31 @@ void AddressStore::take(const std::vector<coord::Change<StoredAddress>>& changes
     for (const auto& change : changes) book_.apply(change, affected);
     if (changed_) std::for_each(affected.begin(), affected.end(), changed_);
     if (!options_.config.is_virtual) return;
-    VirtualAddresses addresses{options_.config.range, {}};
     for (const auto& service : affected) {
-        AddressChange change{service, {}, addresses.range.address(book_.number_of(service))};
-        if (const auto before = published_.extract(service)) change.before = before.mapped();
-        if (change.after) published_.emplace(service, *change.after);
+        if (const auto number = book_.number_of(service); number != 0) own_.add(service, number);
         note_lack(service);
-        if (change.before != change.after) addresses.changes.push_back(std::move(change));
     }
+    tell_changes();
+}
+
+void AddressStore::tell_changes() {
+    VirtualAddresses addresses{options_.config.range, own_.take_changes()};
     if (std::exchange(has_published_, true) && addresses.changes.empty()) return;
-    is_unsaved_ = is_unsaved_ || cache_.synced();
-    if (is_unsaved_) saving_.wake();
+    is_unsaved_ = true;
+    saving_.wake();
     published_at_ = Clock::now();
     subscriber_(std::make_shared<const VirtualAddresses>(std::move(addresses)));
+}
+
+bool AddressStore::is_needed(const std::string& name) const {
+    const auto [tag, service] = split_name(name);
+    if (tag.empty()) return is_living(name) || book_.find(name) != nullptr;
+    const auto view = options_.find(service);
+    if (!view) return false;
+    for (const auto& offered : catalog::find_offered(*view, {catalog::Scope::plain}))
+        for (const auto& instance : *offered.instances)
+            if (may_have_tag(instance, tag)) return true;
+    return false;
 }
 
 coord::Task<bool> AddressStore::catch_up() {
@@ -159,8 +180,10 @@ void AddressStore::follow(const std::string& service) {
     note_lack(service);
 }
 
-coord::Task<std::optional<bool>> AddressStore::ask(std::string service) {
-    if (!is_addressable(service)) co_return false;
+coord::Task<std::optional<bool>> AddressStore::ask(std::string name) {
+    const auto tag = split_name(name).tag;
+    const auto service = split_name(name).service;
+    if (!is_addressable(service) || (!tag.empty() && !is_addressable(tag))) co_return false;
     if (options_.follow && !asked_.contains(service)) {
         if (client_.state() != coord::SessionState::connected) co_return std::nullopt;
         // Names that do not exist must not use up catalog.follow_max.
@@ -175,7 +198,14 @@ coord::Task<std::optional<bool>> AddressStore::ask(std::string service) {
         const bool is_read = co_await catch_up();
         if (!is_read) co_return std::nullopt;
     }
-    if (published_.contains(service)) co_return Clock::now() < published_at_ + address_comes_within;
+    if (!tag.empty() && !own_.contains(name)) {
+        if (!has_published_) co_return std::nullopt;
+        if (!is_needed(name)) co_return false;
+        without_room_ = own_.add(name, 0) ? "" : name;
+        tell_changes();
+        co_return without_room_.empty();
+    }
+    if (own_.contains(name)) co_return Clock::now() < published_at_ + address_comes_within;
     const auto lack = lacking_.find(service);
     co_return lack != lacking_.end() && !is_overdue(lack->second);
 }
@@ -185,8 +215,7 @@ coord::Task<std::optional<bool>> AddressStore::ask(std::string service) {
 void AddressStore::note_lack(const std::string& service) {
     const bool is_wanted = options_.config.is_virtual && (!options_.follow || was_asked(service));
     // No user has registered the core's own service, so a problem must not name it.
-    if (is_wanted && service != servers_service && is_living(service) &&
-        !published_.contains(service))
+    if (is_wanted && service != servers_service && is_living(service) && !own_.contains(service))
         lacking_.try_emplace(service, Clock::now());
     else
         lacking_.erase(service);
@@ -200,8 +229,17 @@ Problems AddressStore::problems() const {
     const auto lack = std::find_if(lacking_.begin(), lacking_.end(), [this](const auto& one) {
         return is_overdue(one.second);
     });
-    if (lack == lacking_.end()) return {};
     const auto& range = options_.config.range;
+    const auto tell_full = [&range](const std::string& name) {
+        return Problems{{.name = "virtual_range_too_small",
+                         .text = fmt::format("{} has no virtual address here: {} is full; set a "
+                                             "larger connections.range",
+                                             name,
+                                             net::format(range))}};
+    };
+    if (!without_room_.empty() && is_needed(without_room_)) return tell_full(without_room_);
+    if (lack == lacking_.end()) return {};
+    if (range.address(book_.number_of(lack->first))) return tell_full(lack->first);
     const auto which = lack->first + (lacking_.size() > 1 ? " and other services have" : " has");
     if (book_.number_of(lack->first) != 0)
         return {{.name = "virtual_range_too_small",
@@ -231,29 +269,27 @@ void AddressStore::restore() {
         coord::logger("agent.connections")
             .warn("saved virtual addresses ignored why=\"{}\"", saved.error);
     if (!saved.value || saved.value->origin != options_.origin) return;
-    std::vector<coord::Change<StoredAddress>> changes;
-    for (const auto& [service, number] : saved.value->numbers) {
-        changes.push_back(
-            {nullptr, std::make_shared<const StoredAddress>(StoredAddress{service, {number}})});
-        mirror_.restore(service, changes.back().after);
-        if (!options_.follow) continue;
-        follow(service);
-        coord::spawn(
-            client_.io(), "virtual address", [this, name = service]() -> coord::Task<void> {
-                co_await options_.follow(name);
+    for (const auto* numbers : {&saved.value->numbers, &saved.value->tagged}) {
+        for (const auto& [name, number] : *numbers) {
+            own_.add(name, number);
+            const auto service = split_name(name).service;
+            if (!options_.follow || was_asked(service)) continue;
+            follow(service);
+            coord::spawn(client_.io(), "virtual address", [this, service]() -> coord::Task<void> {
+                co_await options_.follow(service);
             });
+        }
     }
-    take(changes);
+    tell_changes();
 }
 
 // Saves at once after a quiet second: a crash must not lose an address that a program has.
 void AddressStore::save() {
     is_unsaved_ = false;
-    saving_.rest(std::chrono::seconds(1 + published_.size() / 10'000));
+    saving_.rest(std::chrono::seconds(1 + own_.numbers().size() / 10'000));
     SavedAddresses saved{options_.origin, {}};
-    for (const auto& [service, address] : published_)
-        saved.numbers.emplace_hint(
-            saved.numbers.end(), service, address - options_.config.range.base);
+    for (const auto& [name, number] : own_.numbers())
+        (is_addressable(name) ? saved.numbers : saved.tagged).emplace(name, number);
     disk_.post([saved = std::move(saved), file = options_.file, fault = not_saved_] {
         try {
             coord::replace_file(file, encode(saved));

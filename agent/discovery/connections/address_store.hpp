@@ -15,6 +15,7 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/connections/address_book.hpp"
+#include "agent/discovery/connections/host_addresses.hpp"
 #include "coord/base/executor.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
@@ -36,6 +37,8 @@ struct AddressStoreOptions {
     std::filesystem::path file;
     std::string origin;                                // a file of any other is ignored
     std::function<catalog::Publication()> everything;  // the whole catalog
+    // Returns all spellings of a service as one, with other sites; or null.
+    std::function<std::shared_ptr<const catalog::ServiceView>(const std::string& service)> find;
     // Only with `follow = "asked"`: makes the catalog follow a service, and waits until it is read.
     std::function<coord::Task<bool>(std::string service)> follow = {};
     std::vector<std::string> always = {};  // patterns
@@ -51,9 +54,10 @@ public:
     void publish(const catalog::Publication& publication);
     [[nodiscard]] Problems problems() const;
 
-    // Returns whether the service has just got its address or will in a moment; nothing if only the
-    // core could tell. With `follow = "asked"`, the service is followed from now on.
-    coord::Task<std::optional<bool>> ask(std::string service);
+    // Returns whether the name has just got its address or will in a moment; nothing if only the
+    // core could tell. With `follow = "asked"`, the service is followed from now on. A name with a
+    // tag gets its address now, if an instance has that tag or a check that decides about it.
+    coord::Task<std::optional<bool>> ask(std::string name);
     [[nodiscard]] bool was_asked(const std::string& service) const {
         return asked_.contains(service);
     }
@@ -79,6 +83,8 @@ private:
     void restore();
     void take(const std::vector<coord::Change<StoredAddress>>& changes);
     void take(const catalog::Change<catalog::ServiceView>& change);
+    void tell_changes();
+    [[nodiscard]] bool is_needed(const std::string& name) const;
     void follow(const std::string& service);
     void note_lack(const std::string& service);
     [[nodiscard]] bool is_overdue(Clock::time_point lacks_since) const;
@@ -92,7 +98,8 @@ private:
     AddressBook book_;
     std::set<std::string, catalog::AnyCaseOrder> living_;  // services with instances, as spelled
     std::set<std::string> asked_;
-    std::map<std::string, net::Ipv4> published_;
+    HostAddresses own_{options_.config.range, [this](const auto& name) { return is_needed(name); }};
+    std::string without_room_;  // the last name with a tag that got no address
     std::map<std::string, Clock::time_point> lacking_;  // living services without an address
     Clock::time_point connected_since_ = Clock::time_point::max();
     Clock::time_point published_at_;

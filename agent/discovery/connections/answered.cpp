@@ -1,26 +1,10 @@
 #include "agent/discovery/connections/answered.hpp"
 
+#include "agent/discovery/connections/endpoints.hpp"
+
 #include <algorithm>
 
 namespace agent::connections {
-namespace {
-
-std::vector<host::Endpoint> endpoints_of(const catalog::InstanceView& instance) {
-    namespace ip = boost::asio::ip;
-    const auto port = instance.record.port();
-    std::vector<host::Endpoint> endpoints;
-    for (const auto& text : catalog::lan_addresses(instance)) {
-        boost::system::error_code error;
-        auto address = ip::make_address(text, error);
-        if (error || port == 0) continue;
-        if (address.is_v6() && address.to_v6().is_v4_mapped())
-            address = ip::make_address_v4(ip::v4_mapped, address.to_v6());
-        endpoints.emplace_back(address, port);
-    }
-    return endpoints;
-}
-
-}  // namespace
 
 // Apart from failing open, other instances only decide about an instance's priority.
 bool AnsweredEndpoints::is_in(const catalog::InstanceView* instance, bool is_open) const {
@@ -103,6 +87,20 @@ AnsweredEndpoints::find_at(const host::Endpoint& endpoint) const {
     return services;
 }
 
+std::set<host::Endpoint>
+AnsweredEndpoints::find_all(const boost::asio::ip::address& address) const {
+    std::set<host::Endpoint> all;
+    auto found = endpoints_.lower_bound({{address, 0}, nullptr});
+    for (; found != endpoints_.end() && found->first.first.address() == address; ++found)
+        all.insert(found->first.first);
+    return all;
+}
+
+const catalog::ServiceView* AnsweredEndpoints::find_service(const std::string& name) const {
+    const auto found = services_.find(name);
+    return found == services_.end() ? nullptr : found->second.view.get();
+}
+
 std::set<std::string> AnsweredEndpoints::services_at(const host::Endpoint& endpoint) const {
     std::set<std::string> names;
     for (const auto* service : find_at(endpoint)) names.insert(service->view->name);
@@ -125,14 +123,13 @@ std::string AnsweredEndpoints::node_at(const host::Endpoint& endpoint) const {
 
 bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
                                    const std::set<host::Endpoint>& silent) const {
-    const auto is_silent = [&](const auto& one) { return silent.contains(one); };
     return std::ranges::all_of(find_at(endpoint), [&](const auto* service) {
-        const auto answers = [&](const auto& one) { return !is_silent(one.first); };
+        const auto answers = [&](const auto& one) { return !silent.contains(one.first); };
         if (std::ranges::any_of(service->abroad.nodes, answers)) return true;
         if (service->abroad.replaces_home) return false;
         return std::ranges::any_of(service->view->instances, [&](const auto& instance) {
-            return is_in(&instance, service->is_open()) &&
-                   std::ranges::none_of(endpoints_of(instance), is_silent);
+            return is_in(&instance, service->is_open()) && !is_among(instance, silent) &&
+                   std::ranges::count(endpoints_of(instance), endpoint) == 0;
         });
     });
 }

@@ -3,8 +3,7 @@
 //
 // Fed by:  Silence, with the catalog's services.
 // Thread:  agent. Pure.
-// Holds:   an instance without a port, or with a hostname instead of an address, has no endpoint.
-//          A change takes time for the changed instances, and for all of a service that has other
+// Holds:   a change takes time for the changed instances, and for all of a service that has other
 //          sites in its view. The question has no tags.
 
 #include "agent/base/host/sockets.hpp"
@@ -31,6 +30,9 @@ public:
                                     std::shared_ptr<const catalog::ServiceView> view);
 
     [[nodiscard]] bool contains(const host::Endpoint& endpoint) const;
+    [[nodiscard]] std::set<host::Endpoint> find_all(const boost::asio::ip::address& address) const;
+    [[nodiscard]] const catalog::ServiceView*
+    find_service(const std::string& name) const;  // or null
     [[nodiscard]] std::set<std::string> services_at(const host::Endpoint& endpoint) const;
     // Empty if it is in no answer.
     [[nodiscard]] std::string node_at(const host::Endpoint& endpoint) const;

@@ -2,19 +2,38 @@
 
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/connections/endpoints.hpp"
 
 #include <fmt/format.h>
 
 #include <sstream>
 
 namespace agent::connections {
+namespace {
+
+bool is_spared(const CloseRequest& request, const host::TcpConnection& connection) {
+    return connection.inode == 0 ||
+           (request.spared_user != 0 && connection.user == request.spared_user);
+}
+
+bool has_peer(const UnwantedPeers& unwanted, const host::Endpoint& peer) {
+    const auto found = unwanted.lower_bound({peer});
+    return found != unwanted.end() && found->to == peer;
+}
+
+}  // namespace
+
+bool CloseRequest::names(const host::Endpoint& peer) const {
+    return dead.contains(peer) || has_peer(unwanted, peer);
+}
 
 std::string encode(const CloseRequest& request) {
     auto line = fmt::format("{} {}", request.spared_user, request.spared_process);
     for (const auto& [to, since] : request.dead)
-        line += fmt::format(" {} {}",
-                            net::format(net::HostPort{to.address().to_string(), to.port()}),
-                            since.time_since_epoch() / std::chrono::milliseconds(1));
+        line += fmt::format(
+            " {} {}", format_endpoint(to), since.time_since_epoch() / std::chrono::milliseconds(1));
+    for (const auto& [to, through] : request.unwanted)
+        line += fmt::format(" {} @{}", format_endpoint(to), through);
     return line;
 }
 
@@ -34,12 +53,17 @@ std::optional<CloseRequest> decode_close_request(std::string_view line) {
     CloseRequest request{static_cast<std::uint32_t>(*user), static_cast<std::int32_t>(*process)};
     for (std::string word; words >> word;) {
         const auto to = net::parse_host_port(word);
-        const auto since = read_number(latest);
-        if (!to || !since || request.dead.size() == dead_endpoints_max) return std::nullopt;
+        const bool is_unwanted = (words >> std::ws).peek() == '@' && words.ignore();
+        const auto number = read_number(is_unwanted ? UINT32_MAX : latest);
+        const auto count = is_unwanted ? request.unwanted.size() : request.dead.size();
+        if (!to || !number || count == dead_endpoints_max) return std::nullopt;
         boost::system::error_code error;
-        const auto address = boost::asio::ip::make_address(to->host, error);
+        const host::Endpoint peer(boost::asio::ip::make_address(to->host, error), to->port);
         if (error) return std::nullopt;
-        request.dead.emplace(host::Endpoint(address, to->port), std::chrono::milliseconds(*since));
+        if (is_unwanted)
+            request.unwanted.insert({peer, static_cast<net::Ipv4>(*number)});
+        else
+            request.dead.emplace(peer, std::chrono::milliseconds(*number));
     }
     return request;
 }
@@ -52,9 +76,22 @@ std::set<std::uint64_t> choose_sockets(const CloseRequest& request,
         if (found != dead.end() && connection.heard >= found->second) dead.erase(found);
     }
     std::set<std::uint64_t> inodes;
+    for (const auto& connection : connections)
+        if (!is_spared(request, connection) && dead.contains(connection.peer))
+            inodes.insert(connection.inode);
+    return inodes;
+}
+
+std::set<std::uint64_t>
+choose_unwanted(const CloseRequest& request,
+                const std::vector<host::TcpConnection>& connections,
+                const std::function<net::Ipv4(std::uint64_t inode)>& find_asked) {
+    const auto& unwanted = request.unwanted;
+    std::set<std::uint64_t> inodes;
     for (const auto& connection : connections) {
-        const bool is_spared = request.spared_user != 0 && connection.user == request.spared_user;
-        if (connection.inode != 0 && !is_spared && dead.contains(connection.peer))
+        const auto& peer = connection.peer;
+        if (is_spared(request, connection) || !has_peer(unwanted, peer)) continue;
+        if (unwanted.contains({peer}) || unwanted.contains({peer, find_asked(connection.inode)}))
             inodes.insert(connection.inode);
     }
     return inodes;

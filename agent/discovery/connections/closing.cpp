@@ -5,9 +5,12 @@
 #include "agent/base/host/held_sockets.hpp"
 #include "agent/base/net/connect.hpp"
 #include "agent/discovery/connections/close_request.hpp"
+#include "agent/discovery/connections/hook_program.hpp"
+#include "agent/discovery/connections/pins.hpp"
 
 #include <fmt/format.h>
 
+#include <stdexcept>
 #include <utility>
 #include <vector>
 
@@ -16,12 +19,12 @@ namespace {
 
 // Appends the connections of one other network namespace. Returns who holds them.
 host::SocketHolders add_contained(const std::vector<::pid_t>& processes,
-                                  const DeadEndpoints& dead,
+                                  const CloseRequest& request,
                                   std::vector<host::TcpConnection>& to) {
     auto connections = host::list_connections_of(processes.front());
     // A container's loopback is its own.
     std::erase_if(connections, [&](const auto& connection) {
-        return connection.inode == 0 || !dead.contains(connection.peer) ||
+        return connection.inode == 0 || !request.names(connection.peer) ||
                connection.peer.address().is_loopback();
     });
     std::set<std::uint64_t> inodes;
@@ -33,6 +36,23 @@ host::SocketHolders add_contained(const std::vector<::pid_t>& processes,
             to.push_back(connection);
     }
     return holders;
+}
+
+// Returns the map of SocketOrigin; it is not open if there is no hook.
+bpf::Handle open_origins(const std::filesystem::path& data_dir) try {
+    return bpf::open_pin(place_hook(data_dir).folder / origins_pin);
+} catch (const std::runtime_error&) {
+    return bpf::Handle();
+}
+
+net::Ipv4
+find_asked(const bpf::Handle& origins, const host::SocketHolders& holders, std::uint64_t inode) {
+    SocketOrigin origin;
+    if (const auto holder = holders.find(inode); holder != holders.end())
+        host::borrow_socket(holder->second, inode, [&](int socket) {
+            return bpf::read_of_socket(origins, socket, &origin);
+        });
+    return unpack_endpoint(origin.asked).first;
 }
 
 struct SocketCloser {
@@ -64,20 +84,22 @@ struct SocketCloser {
 }  // namespace
 
 coord::Parsed<std::string> close_dead(const config::ConnectionsConfig& config,
+                                      const std::filesystem::path& data_dir,
                                       std::string_view line) {
-    if (!config.close_dead) return {{}, "[connections] close_dead is not on in root's roster.toml"};
+    if (!config.may_close())
+        return {{}, "[connections] close_dead is not on in root's roster.toml"};
     const auto request = decode_close_request(line);
     if (!request) return {{}, "the request to close connections is malformed"};
     const bool is_for_all = config.cgroup == "/";
     const auto groups = is_for_all ? std::set<std::uint64_t>() : host::ids_of_groups(config.cgroup);
     if (!is_for_all && groups.empty()) return {{}, "there is no control group " + config.cgroup};
-    if (request->dead.empty()) return {nothing_closed, {}};
+    if (request->dead.empty() && request->unwanted.empty()) return {nothing_closed, {}};
 
     std::vector<host::TcpConnection> connections;
     std::set<std::uint64_t> of_others;
     SocketCloser closer;
     const auto listed = host::visit_connections([&](const auto& connection) {
-        if (!request->dead.contains(connection.peer)) return;
+        if (!request->names(connection.peer)) return;
         connections.push_back(connection);
         if (!is_for_all && !groups.contains(connection.control_group))
             of_others.insert(connection.inode);
@@ -86,17 +108,28 @@ coord::Parsed<std::string> close_dead(const config::ConnectionsConfig& config,
     if (!listed) return {{}, "cannot list sockets: " + net::sentence(listed.error())};
     const auto processes = host::list_group_processes(config.cgroup);
     for (const auto& [network, contained] : processes.elsewhere)
-        closer.holders.merge(add_contained(contained, request->dead, connections));
+        closer.holders.merge(add_contained(contained, *request, connections));
 
-    auto inodes = choose_sockets(*request, connections);
-    const auto own = host::find_holders({request->spared_process}, inodes);
-    std::erase_if(inodes, [&](auto one) { return own.contains(one) || of_others.contains(one); });
-    auto to_find = inodes;
-    std::erase_if(to_find, [&](auto one) { return closer.holders.contains(one); });
+    std::set<std::uint64_t> to_find;
+    for (const auto& connection : connections) to_find.insert(connection.inode);
+    for (const auto& [inode, holder] : host::find_holders({request->spared_process}, to_find))
+        of_others.insert(inode);
+    std::erase_if(to_find, [&](auto one) {
+        return one == 0 || of_others.contains(one) || closer.holders.contains(one);
+    });
     closer.holders.merge(host::find_holders(processes.here, to_find));
 
+    const auto origins = open_origins(data_dir);
+    auto unwanted = choose_unwanted(*request, connections, [&](auto inode) {
+        return find_asked(origins, closer.holders, inode);
+    });
+    auto inodes = choose_sockets(*request, connections);
+    std::erase_if(unwanted, [&](auto one) { return of_others.contains(one); });
+    std::erase_if(inodes,
+                  [&](auto one) { return of_others.contains(one) || unwanted.contains(one); });
     const auto quiet = find_quiet(inodes, connections);
     for (const auto& connection : quiet) inodes.erase(connection.inode);
+    inodes.merge(unwanted);
     closer.close(std::exchange(inodes, {}));
     const auto living = host::probe_held(closer.holders, quiet);
     for (const auto& connection : quiet)

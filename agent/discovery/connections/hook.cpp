@@ -4,6 +4,7 @@
 #include "agent/discovery/connections/hook_program.hpp"
 #include "agent/discovery/connections/host_state.hpp"
 #include "agent/discovery/connections/routes.hpp"
+#include "agent/discovery/connections/udp_sockets.hpp"
 #include "coord/base/fallible.hpp"
 
 #include <algorithm>
@@ -21,6 +22,7 @@ namespace agent::connections {
 namespace {
 
 constexpr std::chrono::seconds warning_interval{5};
+constexpr std::uint32_t used_max = 16'384;  // TCP targets, and addresses for UDP
 
 bool is_mounted(const std::string& path, std::uint32_t magic) {
     struct ::statfs found {};
@@ -62,6 +64,21 @@ bpf::Handle load_hook_program(const HookedCall& call, ProgramOptions options) {
     }
 }
 
+bool is_in_set(const bpf::Handle& set, net::Ipv4 address, std::uint16_t port) {
+    char nothing = 0;
+    return bpf::read_entry(set, pack_endpoint(address, port), &nothing);
+}
+
+// An earlier run has pinned its map, unless this is the first since the boot.
+bpf::Handle keep_map(const std::filesystem::path& pin, bpf::Handle (*make)()) {
+    auto map = bpf::open_pin(pin);
+    if (!map.is_open()) {
+        map = make();
+        bpf::pin(map, pin);
+    }
+    return map;
+}
+
 std::string advise(const std::system_error& error) {
     const auto code = error.code().value();
     if (code == EPERM || code == EACCES || code == EROFS)
@@ -84,6 +101,7 @@ coord::Parsed<HookReport> Hook::write(Writing how, const std::vector<Redirection
         for (const auto& each : redirections)
             if (how != Writing::missing || !map_->contains(each.address)) map_->write(each);
         if (how == Writing::everything) map_->keep_only(redirections);
+        if (how != Writing::missing) follow_with_udp(redirections);
         if (map_->is_full())
             trouble = "the kernel's table is full: it holds " + std::to_string(map_entries_max) +
                       " services and instances, and leaves out the others";
@@ -97,6 +115,19 @@ coord::Parsed<HookReport> Hook::write(Writing how, const std::vector<Redirection
     map_.reset();
     std::ignore = remove_hook(data_dir_);
     return {HookReport{0, trouble}, {}};
+}
+
+void Hook::follow_with_udp(const std::vector<Redirection>& written) const {
+    RedirectionsByAddress used;
+    for (const auto& each : written)
+        if (is_in_set(udp_addresses_, each.address, 0)) used[each.address] = &each;
+    if (!used.empty()) move_udp_sockets(config_.cgroup, origins_, used);
+}
+
+std::vector<std::uint16_t> Hook::find_used(net::Ipv4 address,
+                                           std::vector<std::uint16_t> ports) const {
+    std::erase_if(ports, [&](auto port) { return !is_in_set(tcp_targets_, address, port); });
+    return ports;
 }
 
 void Hook::keep_attached() {
@@ -129,12 +160,23 @@ void Hook::attach(const bpf::Handle& cgroup) {
     refuse_collision(cgroup);
 
     const auto networks = announce_hook(pinned_);
-    auto slots = bpf::open_pin(pinned_.folder / "slots");
-    if (!slots.is_open()) {
-        slots = bpf::make_hash_map("roster_slots", sizeof(MapEntry), map_entries_max);
-        bpf::pin(slots, pinned_.folder / "slots");
-    }
-    const ProgramOptions options{config_.range, pinned_.network, slots.get(), networks.get()};
+    auto slots = keep_map(pinned_.folder / "slots", [] {
+        return bpf::make_hash_map("roster_slots", sizeof(MapEntry), map_entries_max);
+    });
+    origins_ = keep_map(pinned_.folder / origins_pin, [] {
+        return bpf::make_socket_map("roster_origins", sizeof(SocketOrigin));
+    });
+    tcp_targets_ = keep_map(pinned_.folder / "tcp",
+                            [] { return bpf::make_recent_set("roster_tcp", used_max); });
+    udp_addresses_ = keep_map(pinned_.folder / "udp",
+                              [] { return bpf::make_hash_map("roster_udp", 1, used_max); });
+    const ProgramOptions options{config_.range,
+                                 pinned_.network,
+                                 slots.get(),
+                                 networks.get(),
+                                 origins_.get(),
+                                 tcp_targets_.get(),
+                                 udp_addresses_.get()};
     for (const auto& call : hooked_calls) {
         const auto old = bpf::open_pin(pinned_.folder / call.pin);
         bpf::pin(bpf::attach(load_hook_program(call, options), cgroup, call.type),

@@ -33,11 +33,17 @@ public:
     // Attaches the programs if they are not, and writes. Refuses an address outside the range.
     coord::Parsed<HookReport> write(Writing how, const std::vector<Redirection>& redirections);
 
+    // Returns those of the ports at the address to which the hook has ever sent a TCP connection.
+    [[nodiscard]] std::vector<std::uint16_t> find_used(net::Ipv4 address,
+                                                       std::vector<std::uint16_t> ports) const;
+
 private:
     // These throw a std::runtime_error.
     void keep_attached();
     void attach(const bpf::Handle& cgroup);
     void refuse_collision(const bpf::Handle& cgroup) const;
+
+    void follow_with_udp(const std::vector<Redirection>& written) const;
 
     coord::Fallible check_routes() const;
     coord::Fallible check_rivals() const;
@@ -46,6 +52,9 @@ private:
     std::filesystem::path data_dir_;
     PinnedHook pinned_;
     std::optional<SlotMap> map_;  // while it is attached
+    bpf::Handle origins_;         // these three: see ProgramOptions
+    bpf::Handle tcp_targets_;
+    bpf::Handle udp_addresses_;
     std::string warning_;
     std::chrono::steady_clock::time_point warning_until_;
 };

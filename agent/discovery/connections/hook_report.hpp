@@ -13,6 +13,8 @@ namespace agent::connections {
 // The verbs of the root duty. The data of the first is a Writing, and the encoded redirections.
 inline constexpr const char* redirect_verb = "redirect";
 inline constexpr const char* unhook_verb = "unhook";
+// The data is an IPv4 address as a number, and ports. The reply has those that Hook::find_used() finds.
+inline constexpr const char* used_verb = "used";
 
 enum class Writing : char {
     changes = 'c',     // other addresses stay

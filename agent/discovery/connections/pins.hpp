@@ -5,6 +5,7 @@
 //   <network>-<hash>/          one agent: its namespace's cookie, and a hash of its data directory
 //     settings                 a symbolic link whose target has range, control group and directory
 //     slots                    the map
+//     origins, tcp, udp          the maps that the programs write: see ProgramOptions
 //     connect4, connect6, …    the links that attach the programs
 //
 // Fed by:  Hook.
@@ -31,10 +32,13 @@ struct HookedCall {
     const char* program;
     ::bpf_attach_type type;
 };
-inline constexpr std::array<HookedCall, 3> hooked_calls{
+inline constexpr std::array<HookedCall, 5> hooked_calls{
     {{"connect4", "roster_connect4", BPF_CGROUP_INET4_CONNECT},
      {"connect6", "roster_connect6", BPF_CGROUP_INET6_CONNECT},
-     {"sendmsg4", "roster_sendmsg4", BPF_CGROUP_UDP4_SENDMSG}}};
+     {"sendmsg4", "roster_sendmsg4", BPF_CGROUP_UDP4_SENDMSG},
+     {"recvmsg4", "roster_recvmsg4", BPF_CGROUP_UDP4_RECVMSG},
+     {"recvmsg6", "roster_recvmsg6", BPF_CGROUP_UDP6_RECVMSG}}};
+inline constexpr const char* origins_pin = "origins";
 
 struct PinnedHook {
     std::filesystem::path folder;

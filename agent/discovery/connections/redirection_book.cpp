@@ -2,8 +2,32 @@
 
 namespace agent::connections {
 
+std::vector<std::string> RedirectionBook::find_names(const std::string& service) const {
+    const auto folded = fold_case(service);
+    std::vector<std::string> names;
+    if (is_addressable(folded) && entries_.contains(folded)) names.push_back(folded);
+    for (auto at = tags_.lower_bound({folded, ""}); at != tags_.end() && at->first == folded; ++at)
+        names.push_back(at->second + "." + folded);
+    return names;
+}
+
 void RedirectionBook::note_change(const std::string& service) {
-    if (auto name = fold_case(service); entries_.contains(name)) changed_.insert(std::move(name));
+    for (auto& name : find_names(service)) changed_.insert(std::move(name));
+}
+
+std::vector<Destination> RedirectionBook::explain(const catalog::ServiceView& service) const {
+    std::vector<Destination> all;
+    for (const auto& name : find_names(service.name)) {
+        if (!names_.contains(name)) continue;
+        for (auto& one : explain_targets(service, rules_, split_name(name).tag)) {
+            one.name = name;
+            all.push_back(std::move(one));
+        }
+    }
+    if (!all.empty()) return all;
+    all = explain_targets(service, rules_, "");
+    std::erase_if(all, [](const auto& one) { return !one.is_unreachable; });
+    return all;
 }
 
 void RedirectionBook::change_all() {
@@ -33,6 +57,9 @@ void RedirectionBook::take(const VirtualAddresses& addresses) {
         if (change.before) freed_.insert(*change.before);
         entries_.erase(change.service);
         changed_.insert(change.service);
+        const auto [tag, service] = split_name(change.service);
+        if (!change.after) tags_.erase({service, tag});
+        if (change.after && !tag.empty()) tags_.emplace(service, tag);
     }
     for (const auto& change : addresses.changes) {
         if (!change.after) continue;
@@ -48,21 +75,25 @@ void RedirectionBook::take(const Unreachable& unreachable) {
 
 RedirectionBook::Batch RedirectionBook::make_batch(TimePoint now) {
     if (map_ == 0 || !has_addresses_) return {};
-    Batch batch{.how = current_since_ ? Writing::changes : Writing::missing, .is_complete = true};
+    Batch batch{.how = current_since_ || is_filled_ ? Writing::changes : Writing::missing,
+                .is_complete = true};
     if (has_leftovers_ && current_since_ && now >= *current_since_ + leftovers_stay) {
         has_leftovers_ = false;
         batch.how = Writing::everything;
         change_all();
     }
     for (const auto address : std::exchange(freed_, {})) batch.redirections.push_back({address});
-    for (const auto& service : std::exchange(changed_, {})) {
-        auto& name = batch.names[service];
-        const auto found = entries_.find(service);
+    for (const auto& name : std::exchange(changed_, {})) {
+        auto& published = batch.names[name];
+        const auto found = entries_.find(name);
         if (found == entries_.end()) continue;
-        auto& [address, written] = found->second;
-        name = address;
+        auto& [address, written, holders] = found->second;
+        published = address;
+        const auto [tag, service] = split_name(name);
         const auto view = catalog::unite(catalog::spellings(services_, service));
-        auto wanted = view ? choose_targets(address, *view, rules_) : Redirection{address};
+        auto wanted = view ? choose_targets(address, *view, rules_, tag) : Redirection{address};
+        if (!tag.empty() && current_since_ && wanted.any != PortTargets())
+            batch.untagged.merge(holders.take_former(*view, tag, address));
         if (wanted != written) batch.redirections.push_back(wanted);
         written = std::move(wanted);
     }
@@ -73,6 +104,7 @@ std::optional<VirtualNames> RedirectionBook::settle(const Batch& batch,
                                                     std::optional<std::uint32_t> map) {
     const bool is_attached = map.value_or(0) != 0;
     const bool is_written = is_attached && map == map_;
+    is_filled_ = is_written && (is_filled_ || batch.is_complete);
     if (!is_written) {
         map_ = map.value_or(0);
         has_leftovers_ = true;

@@ -3,8 +3,8 @@
 //
 // Fed by:  Redirector, with publications and with the hook's reports.
 // Thread:  any one; no I/O.
-// Holds:   only services that have changed are written. Until the catalog has come from the core,
-//          nothing in the map is replaced: an earlier run knew more than the saved catalog.
+// Holds:   only services that have changed are written. The saved catalog replaces nothing in
+//          the map, because an earlier run knew more; what changes afterwards does.
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/connections/hook_report.hpp"
@@ -35,6 +35,7 @@ public:
         std::vector<Redirection> redirections = {};
         std::map<std::string, std::optional<net::Ipv4>> names = {};  // once it is written
         bool is_complete = false;                                    // no name is missing then
+        UnwantedPeers untagged = {};                                 // see TagHolders
     };
 
     explicit RedirectionBook(TargetRules rules) : rules_(std::move(rules)) {}
@@ -48,25 +49,31 @@ public:
     Batch make_batch(TimePoint now);
     // `map`: see HookReport; none: the hook has not replied. Returns what is to be published.
     std::optional<VirtualNames> settle(const Batch& batch, std::optional<std::uint32_t> map);
+    // Returns the destinations of all names of the service. Without a name, only unreachable ones.
+    [[nodiscard]] std::vector<Destination> explain(const catalog::ServiceView& service) const;
 
 private:
     struct Entry {
         net::Ipv4 address = 0;
         std::optional<Redirection> written = {};
+        TagHolders holders = {};
     };
 
+    [[nodiscard]] std::vector<std::string> find_names(const std::string& service) const;
     void change_all();
     void note_change(const std::string& service);
 
     TargetRules rules_;
     catalog::ByAnyCase<std::shared_ptr<const catalog::ServiceView>> services_;
-    std::map<std::string, Entry> entries_;  // by service, in lower case
+    std::map<std::string, Entry> entries_;                // by name, in lower case
+    std::set<std::pair<std::string, std::string>> tags_;  // of these names: service, tag
     std::set<std::string> changed_;
     std::set<net::Ipv4> freed_;
     std::map<std::string, net::Ipv4> names_;  // as published
     std::optional<TimePoint> current_since_;  // the catalog
     std::uint32_t map_ = 0;
     bool has_addresses_ = false;
+    bool is_filled_ = false;  // the map has had all names
     bool has_leftovers_ = true;
     bool has_published_ = false;
 };

@@ -19,6 +19,7 @@ constexpr std::chrono::milliseconds first_retry_pause{20};
 constexpr int rest_share = 4;
 constexpr std::chrono::milliseconds rest_min{10};
 constexpr std::chrono::milliseconds rest_max{250};
+constexpr std::size_t counted_names_max = 1000;  // in the metrics
 
 std::string read_first_line(const std::filesystem::path& file) {
     std::string line;
@@ -50,33 +51,57 @@ Redirector::Redirector(boost::asio::io_context& io,
                        RedirectorOptions options)
     : disk_(disk),
       hook_table_(options.hook_table),
+      closer_(options.closer),
       settings_(std::move(options.settings)),
       this_boot_(name_kernel_boot(options.clocks)),
+      book_({std::move(options.question), settings_.connections.range}),
       loop_(io, "hook", {}, [this](const auto& run) {
-          return book_ ? keep_hook(run) : remove_old_hook(run);
-      }) {
-    const auto& config = settings_.connections;
-    if (config.is_virtual) book_.emplace(TargetRules{std::move(options.question), config.range});
-}
+          return settings_.connections.is_virtual ? keep_hook(run) : remove_old_hook(run);
+      }) {}
 
 void Redirector::publish(const catalog::Publication& publication) {
-    if (book_) book_->take(publication, std::chrono::steady_clock::now());
+    if (settings_.connections.is_virtual) book_.take(publication, std::chrono::steady_clock::now());
     wake();
 }
 
 void Redirector::publish(const VirtualAddresses& addresses) {
-    if (!book_) return;
-    book_->take(addresses);
+    book_.take(addresses);
     loop_.wake();  // also without a change: the first names may be none
 }
 
 void Redirector::publish(const Unreachable& unreachable) {
-    if (book_) book_->take(unreachable);
+    book_.take(unreachable);
     wake();
 }
 
 void Redirector::wake() {
-    if (book_ && book_->has_changes()) loop_.wake();
+    if (book_.has_changes()) loop_.wake();
+}
+
+void Redirector::count_targets(const RedirectionBook::Batch& batch) {
+    std::map<net::Ipv4, std::size_t> counts;
+    for (const auto& each : batch.redirections)
+        counts[each.address] = std::max(each.any.of_containers.size(), each.any.of_host.size());
+    const std::scoped_lock lock(of_counts_);
+    for (const auto& [name, address] : batch.names) {
+        if (!address)
+            target_counts_.erase(name);
+        else if (counts.contains(*address) &&
+                 (target_counts_.size() < counted_names_max || target_counts_.contains(name)))
+            target_counts_[name] = counts.at(*address);
+    }
+}
+
+std::vector<coord::Metric> Redirector::metrics() const {
+    std::vector<coord::Metric> metrics;
+    const std::scoped_lock lock(of_counts_);
+    for (const auto& [name, count] : target_counts_)
+        metrics.push_back({coord::MetricKind::gauge,
+                           "roster_virtual_targets",
+                           "Instances to which this host sends the connections to a virtual name.",
+                           static_cast<double>(count),
+                           {{"name", name}}});
+    return metrics;
 }
 
 Problems Redirector::problems() const { return problem_ ? Problems{*problem_} : Problems(); }
@@ -97,13 +122,19 @@ coord::Task<coord::Parsed<HookReport>> Redirector::send(const RedirectionBook::B
 
 coord::Task<void> Redirector::keep_hook(coord::Loop::Run run) {
     const auto begun = std::chrono::steady_clock::now();
-    const auto batch = book_->make_batch(begun);
+    const auto batch = book_.make_batch(begun);
     const auto reply = co_await send(batch);
     if (run.has_ended()) co_return;
     const auto map = reply.value ? std::optional(reply.value->map) : std::nullopt;
     const bool is_first_failure = std::exchange(was_answered_, map.has_value()) && !map;
     if (!is_first_failure) set_problem(find_hook_problem(reply));
-    if (auto names = book_->settle(batch, map); names && subscriber_)
+    if (settings_.connections.close_dead)
+        untagged_.insert(batch.untagged.begin(), batch.untagged.end());
+    if (map.value_or(0) != 0) {
+        closer_.close(std::exchange(untagged_, {}));
+        count_targets(batch);
+    }
+    if (auto names = book_.settle(batch, map); names && subscriber_)
         subscriber_(std::make_shared<const VirtualNames>(std::move(*names)));
     if (map && std::exchange(last_map_, *map) != *map && *map != 0) {
         coord::logger("agent.connections")
@@ -120,7 +151,7 @@ coord::Task<void> Redirector::keep_hook(coord::Loop::Run run) {
     if (!batch.names.empty())
         rest = std::clamp<coord::Loop::Duration>(rest_share * took, rest_min, rest_max);
     loop_.rest(is_first_failure ? rest + first_retry_pause : rest);
-    if (is_first_failure || book_->has_changes()) co_return loop_.wake();
+    if (is_first_failure || book_.has_changes()) co_return loop_.wake();
     loop_.wake_after(rest + hook_check_interval);
 }
 

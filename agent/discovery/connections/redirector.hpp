@@ -12,23 +12,29 @@
 #include "agent/base/host/clocks.hpp"
 #include "agent/base/host/hook_table.hpp"
 #include "agent/base/model/problem.hpp"
+#include "agent/discovery/connections/closer.hpp"
 #include "agent/discovery/connections/redirection_book.hpp"
 #include "agent/discovery/connections/root_duty.hpp"
 #include "coord/base/executor.hpp"
 #include "coord/base/loop.hpp"
+#include "coord/base/metrics.hpp"
 
 #include <boost/asio/io_context.hpp>
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace agent::connections {
 
 struct RedirectorOptions {
     const host::Clocks& clocks;
     host::HookTable& hook_table;
+    Closer& closer;
     DutySettings settings;
     catalog::Question question;
 };
@@ -46,19 +52,28 @@ public:
     void publish(const VirtualAddresses& addresses);
     void publish(const Unreachable& unreachable);
     [[nodiscard]] Problems problems() const;
+    [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] std::vector<Destination> explain(const catalog::ServiceView& service) const {
+        return book_.explain(service);
+    }
 
 private:
     coord::Task<void> keep_hook(coord::Loop::Run run);
     coord::Task<void> remove_old_hook(coord::Loop::Run run);
     coord::Task<coord::Parsed<HookReport>> send(const RedirectionBook::Batch& batch);
     void wake();
+    void count_targets(const RedirectionBook::Batch& batch);
     void set_problem(std::optional<Problem> problem);
 
     coord::Executor& disk_;
     host::HookTable& hook_table_;
+    Closer& closer_;
     const DutySettings settings_;
-    const std::string this_boot_;          // the line of the mark: no hook outlasts a reboot
-    std::optional<RedirectionBook> book_;  // none: `virtual = false`
+    const std::string this_boot_;  // the line of the mark: no hook outlasts a reboot
+    RedirectionBook book_;         // It has no services with `virtual = false`.
+    UnwantedPeers untagged_;       // They are closed when the hook leads elsewhere.
+    mutable std::mutex of_counts_;
+    std::map<std::string, std::size_t> target_counts_;  // by name
     Subscriber subscriber_;
     std::optional<Problem> problem_;
     bool was_answered_ = true;  // the last request

@@ -9,13 +9,18 @@
 #include "coord/base/encoding.hpp"
 #include "coord/base/executor.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <array>
 #include <linux/capability.h>
 #include <optional>
+#include <sstream>
 #include <string_view>
 #include <unistd.h>
 #include <utility>
+#include <vector>
 
 namespace agent::connections {
 namespace {
@@ -55,7 +60,17 @@ DutyReply do_unhook(DutyState& state, std::string_view /*data*/) {
 }
 
 DutyReply do_close(DutyState& state, std::string_view data) {
-    return close_dead(state.settings.connections, data);
+    return close_dead(state.settings.connections, state.settings.data_dir, data);
+}
+
+DutyReply do_find_used(DutyState& state, std::string_view data) {
+    std::istringstream words{std::string(data)};
+    net::Ipv4 address = 0;
+    words >> address;
+    std::vector<std::uint16_t> ports;
+    for (std::uint16_t port = 0; words >> port;) ports.push_back(port);
+    if (!words.eof()) return {{}, "the request is malformed"};
+    return {fmt::format("{}", fmt::join(state.hook.find_used(address, std::move(ports)), " ")), {}};
 }
 
 struct Verb {
@@ -67,15 +82,17 @@ struct Verb {
 constexpr std::array verbs{
     Verb{redirect_verb, do_redirect, true},
     Verb{unhook_verb, do_unhook, true},
+    Verb{used_verb, do_find_used, true},
     Verb{close_verb, do_close},
 };
 
 // One word. With it the root helper notices that the agent has other settings than root's file.
 std::string describe_settings(const DutySettings& settings) {
-    const auto& [is_virtual, close_dead, range, cgroup] = settings.connections;
-    return coord::percent_encode(std::string(is_virtual ? "virtual " : "") +
-                                 (close_dead ? "close_dead " : "") + net::format(range) + " " +
-                                 cgroup + " " + settings.data_dir.string());
+    const auto& [is_virtual, close_dead, range, cgroup, close_hung] = settings.connections;
+    return coord::percent_encode(
+        std::string(is_virtual ? "virtual " : "") + (close_dead ? "close_dead " : "") +
+        (close_hung.count() > 0 ? "close_hung " : "") + net::format(range) + " " + cgroup + " " +
+        settings.data_dir.string());
 }
 
 std::string take_request_word(std::string& line) {

@@ -2,7 +2,7 @@
 // Does the work for [connections] that needs privileges: in the root helper, or in an agent that
 // runs as root.
 //
-// Fed by:  Redirector and SilenceWatch, through RootWork.
+// Fed by:  Redirector, SilenceWatch and Closer, through RootWork.
 // Thread:  that of `io`. The work runs on threads of its own: one for the hook, one for the rest.
 // Holds:   a request has a verb and data. The root helper takes the range, the control group and
 //          the switches from root's configuration file. To add a request, add a row to `verbs` in

@@ -10,6 +10,7 @@ constexpr auto fields_of(const SavedAddresses*) {
     return std::tuple{
         Field{&SavedAddresses::origin, {.znode = "origin"}},
         Field{&SavedAddresses::numbers, {.znode = "numbers"}},
+        Field{&SavedAddresses::tagged, {.znode = "tagged"}, {.optional = true}},
     };
 }
 
@@ -20,9 +21,15 @@ std::string encode(const SavedAddresses& saved) {
 Parsed<SavedAddresses> decode_saved_addresses(std::string_view text) {
     auto read = decode_fields<SavedAddresses>(text);
     if (!read.value) return read;
-    if (read.value->numbers.size() > addresses_max) return {std::nullopt, "too many addresses"};
+    if (read.value->numbers.size() + read.value->tagged.size() > addresses_max)
+        return {std::nullopt, "too many addresses"};
     for (const auto& [service, number] : read.value->numbers)
         if (!is_addressable(service)) return {std::nullopt, "a name that has no address"};
+    for (const auto& [name, number] : read.value->tagged) {
+        const auto [tag, service] = split_name(name);
+        if (!is_addressable(tag) || !is_addressable(service))
+            return {std::nullopt, "a name that has no address"};
+    }
     return read;
 }
 

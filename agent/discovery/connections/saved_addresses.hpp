@@ -18,6 +18,8 @@ namespace agent::connections {
 struct SavedAddresses {
     std::string origin;                            // see AddressStoreOptions
     std::map<std::string, std::uint32_t> numbers;  // by service
+    // By "tag.service". They stand apart, because release 0.4.0 refuses such a name in `numbers`.
+    std::map<std::string, std::uint32_t> tagged = {};
 
     bool operator==(const SavedAddresses&) const = default;
 };

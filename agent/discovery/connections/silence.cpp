@@ -1,6 +1,7 @@
 #include "agent/discovery/connections/silence.hpp"
 
 #include "agent/base/model/shell_word.hpp"
+#include "agent/discovery/connections/endpoints.hpp"
 
 #include <fmt/format.h>
 
@@ -30,13 +31,52 @@ void Silence::publish(const catalog::Publication& publication, Time now) {
     for (const auto& [before, after] : publication.services) {
         const auto& name = (after ? after : before)->name;
         for (const auto& gone : answered_.put(name, after)) {
-            if (silent_.erase(gone) > 0) changed_services_.insert(name);
+            if (unreachable_.erase(gone) > 0) changed_services_.insert(name);
             if (!rules_.close_dead || suspects_.size() >= suspects_max) continue;
             auto& suspect = suspects_[gone];
             suspect.has_just_gone = true;
+            suspect.is_guess = false;
             suspect.deaths = suspect.survivals = 0;
             suspect.next = now;
         }
+    }
+}
+
+// The agent's own test connections fail, too. So an endpoint that is being followed stays as it is.
+std::vector<Silence::Test>
+Silence::suspect(const std::set<host::Endpoint>& failed, bool is_guess, Time now) {
+    std::vector<Test> tests;
+    for (const auto& to : failed) {
+        if (!answered_.contains(to) || suspects_.size() >= suspects_max) continue;
+        const auto [place, is_new] = suspects_.try_emplace(to, Suspect{.is_guess = is_guess});
+        auto& suspect = place->second;
+        if (!is_new && (is_guess || suspect.is_guess || suspect.phase != Phase::waiting)) continue;
+        suspect.has_failed = true;
+        if (is_new && tests_ < tests_max) tests.push_back(begin_test(to, suspect, {}, now));
+    }
+    return tests;
+}
+
+std::set<host::Endpoint> Silence::guess(const boost::asio::ip::address& address, Time now) {
+    const auto known = guess_pauses_.find(address);
+    if (known != guess_pauses_.end() && now < known->second.until) return {};
+    auto endpoints = answered_.find_all(address);
+    if (endpoints.empty()) return endpoints;
+    if (guess_pauses_.size() >= suspects_max) guess_pauses_.clear();
+    auto& [until, length] = guess_pauses_[address];
+    const bool goes_on = now < until + length;
+    length = goes_on ? std::min<std::chrono::milliseconds>(2 * length, guess_pause_max)
+                     : pause_in_answers;
+    until = now + std::max(length, pause_per_guess * std::ssize(endpoints));
+    std::erase_if(endpoints, [this](const auto& one) { return unreachable_.contains(one); });
+    return endpoints;
+}
+
+void Silence::forget_guesses() {
+    for (auto& [to, suspect] : suspects_) {
+        if (!suspect.is_guess) continue;
+        suspect.has_failed = false;
+        take_back(to);
     }
 }
 
@@ -71,8 +111,9 @@ Silence::Steps Silence::judge(const Look& look) {
         one = stays ? std::next(one) : suspects_.erase(one);
     }
     // Only now: all instances of a service may have become silent in this look.
-    std::erase_if(steps.to_close,
-                  [this](const auto& dead) { return !answered_.has_others(dead.first, silent_); });
+    std::erase_if(steps.to_close, [this](const auto& dead) {
+        return !answered_.has_others(dead.first, unreachable_);
+    });
     return steps;
 }
 
@@ -80,7 +121,8 @@ Silence::Steps Silence::judge(const Look& look) {
 bool Silence::follow(const host::Endpoint& to, Suspect& suspect, const Look& look, Steps& steps) {
     const auto peer = peer_in(look, to);
     if (answered_.contains(to)) {
-        if (!peer.retransmits && !silent_.contains(to)) return false;
+        if (peer.retransmits) suspect.is_guess = false;
+        if (!peer.retransmits && !suspect.has_failed && !unreachable_.contains(to)) return false;
     } else {
         const bool may_be_used = suspect.has_just_gone && look.has_containers;
         if (!rules_.close_dead || !(peer.is_connected || may_be_used)) return false;
@@ -95,7 +137,12 @@ bool Silence::follow(const host::Endpoint& to, Suspect& suspect, const Look& loo
         // A test on suspicion alone leaves room for the others.
         if (!peer.is_connected && tests_ >= tests_max / 4) return true;
     }
-    if (tests_ >= tests_max) return true;
+    if (tests_ < tests_max) steps.tests.push_back(begin_test(to, suspect, peer, look.at));
+    return true;
+}
+
+Silence::Test
+Silence::begin_test(const host::Endpoint& to, Suspect& suspect, const Peer& peer, Time now) {
     auto round_trip = peer.round_trip;
     const auto known = round_trips_.find(to);
     if (round_trip.count() == 0 && known != round_trips_.end()) round_trip = known->second;
@@ -103,12 +150,11 @@ bool Silence::follow(const host::Endpoint& to, Suspect& suspect, const Look& loo
         std::max(timeout_min, std::chrono::ceil<std::chrono::milliseconds>(3 * round_trip));
     // Later tests wait longer, so that an instance that is merely far away comes back.
     const auto factor = std::min(suspect.deaths + 1, 4U);
-    steps.tests.push_back({to, std::min(timeout * factor, timeout_max)});
     ++tests_;
     suspect.phase = Phase::testing;
-    suspect.tested = look.at;
-    suspect.has_just_gone = false;
-    return true;
+    suspect.tested = now;
+    suspect.has_just_gone = suspect.has_failed = false;
+    return {to, std::min(timeout * factor, timeout_max)};
 }
 
 void Silence::report(const host::Endpoint& to,
@@ -118,6 +164,8 @@ void Silence::report(const host::Endpoint& to,
     auto& suspect = suspects_.at(to);
     assert(suspect.phase == Phase::testing);
     --tests_;
+    if (suspect.is_guess && outcome != Outcome::refused && outcome != Outcome::accepted)
+        outcome = Outcome::untried;
     if (outcome == Outcome::timed_out) {
         suspect.phase = Phase::timed_out;
         suspect.survivals = 0;
@@ -126,11 +174,13 @@ void Silence::report(const host::Endpoint& to,
     }
     suspect.deaths = 0;
     ++suspect.survivals;
+    if (outcome == Outcome::refused || outcome == Outcome::no_route)
+        leave_out(to, suspect, outcome == Outcome::refused, now);
+    if (outcome == Outcome::accepted) take_back(to);
     pause(to, suspect, now);
     if (outcome != Outcome::accepted) return;
     if (round_trips_.size() >= suspects_max) round_trips_.clear();
     round_trips_[to] = round_trip;
-    set_silent(to, false);
 }
 
 // Its test has timed out.
@@ -141,12 +191,7 @@ void Silence::conclude(const host::Endpoint& to, Suspect& suspect, const Look& l
     pause(to, suspect, look.at);
     suspect.deaths = is_dead ? suspect.deaths + 1 : 0;
     if (!is_dead) return;
-    const bool is_answered = answered_.contains(to);
-    if (is_answered && !silent_.contains(to)) {
-        suspect.silent_since = look.at;
-        suspect.node = answered_.node_at(to);
-        set_silent(to, true);
-    }
+    leave_out(to, suspect, false, look.at);
     // Sockets that survive a request are spared ones, so further requests become rare.
     const bool is_worth_asking = peer.retransmits || std::has_single_bit(suspect.deaths);
     if (rules_.close_dead && is_worth_asking && (peer.is_connected || look.has_containers))
@@ -155,25 +200,67 @@ void Silence::conclude(const host::Endpoint& to, Suspect& suspect, const Look& l
 
 void Silence::pause(const host::Endpoint& to, Suspect& suspect, Time now) const {
     suspect.phase = Phase::waiting;
-    suspect.next = now + (answered_.contains(to) ? pause_in_answers : pause_when_gone);
+    auto length = answered_.contains(to) ? pause_in_answers : pause_when_gone;
+    if (unreachable_.contains(to)) {
+        if (suspect.survivals >= frequent_tests_max) length = pause_while_it_refuses;
+        length = std::max(length, pause_per_unreachable * std::ssize(unreachable_));
+    }
+    suspect.next = now + length;
 }
 
-void Silence::set_silent(const host::Endpoint& to, bool is_silent) {
-    const bool changes = is_silent ? silent_.insert(to).second : silent_.erase(to) > 0;
-    if (changes) changed_services_.merge(answered_.services_at(to));
+void Silence::leave_out(const host::Endpoint& to, Suspect& suspect, bool refuses, Time now) {
+    if (!answered_.contains(to)) return;
+    const bool is_new = unreachable_.insert(to).second;
+    if (is_new) {
+        suspect.unreachable_since = now;
+        suspect.node = answered_.node_at(to);
+        suspect.survivals = 0;
+    }
+    if (std::exchange(suspect.refuses, refuses) != refuses || is_new)
+        changed_services_.merge(answered_.services_at(to));
+}
+
+void Silence::take_back(const host::Endpoint& to) {
+    if (unreachable_.erase(to) > 0) changed_services_.merge(answered_.services_at(to));
 }
 
 std::optional<Unreachable> Silence::take_change() {
     if (changed_services_.empty()) return std::nullopt;
-    return Unreachable{silent_, std::exchange(changed_services_, {})};
+    Unreachable now{unreachable_, std::exchange(changed_services_, {})};
+    for (const auto& to : unreachable_) {
+        if (suspects_.at(to).refuses) now.refusing.insert(to);
+        now.services.merge(answered_.services_at(to));
+    }
+    return now;
 }
 
-// One problem for each host, however many of its services are silent.
+std::vector<coord::Metric> Silence::metrics() const {
+    std::vector<coord::Metric> metrics{
+        {coord::MetricKind::gauge,
+         "roster_unreachable_instances",
+         "Addresses and ports of instances that this host cannot connect to.",
+         static_cast<double>(unreachable_.size())}};
+    for (const auto& to : unreachable_) {
+        if (metrics.size() > unreachable_metrics_max) break;
+        const auto& suspect = suspects_.at(to);
+        metrics.push_back({coord::MetricKind::gauge,
+                           "roster_instance_unreachable",
+                           "An instance that this host cannot connect to.",
+                           1,
+                           {{"service", *answered_.services_at(to).begin()},
+                            {"node", suspect.node},
+                            {"address", format_endpoint(to)},
+                            {"why", suspect.refuses ? "refused" : "silent"}}});
+    }
+    return metrics;
+}
+
+// One problem for each host, however many of its services are unreachable.
 Problems Silence::problems(Time now) const {
     std::map<std::string, std::set<std::string>> services;  // by node
-    for (const auto& to : silent_) {
+    for (const auto& to : unreachable_) {
         const auto& suspect = suspects_.at(to);
-        if (now - suspect.silent_since >= rules_.problem_after)
+        if (!suspect.is_guess && now - suspect.unreachable_since >= rules_.problem_after)
             services[suspect.node].merge(answered_.services_at(to));
     }
     Problems problems;

@@ -3,22 +3,21 @@
 #include "agent/discovery/connections/silence_watch.hpp"
 
 #include "agent/base/net/connect.hpp"
-#include "agent/discovery/connections/closing.hpp"
+#include "agent/discovery/connections/hook_report.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
-#include <unistd.h>
+#include <sstream>
 #include <utility>
 
 namespace agent::connections {
 namespace {
 
 constexpr std::chrono::milliseconds timeouts_read_every{100};
-constexpr std::chrono::seconds pause_after_failed_closing{10};
-// A program connects again at once, so the hook must have left the instance out by then.
-constexpr std::chrono::milliseconds hook_goes_first_by{30};
+constexpr std::size_t instances_per_step = 10'000;
+constexpr std::size_t guessed_addresses_max = 8;  // in one step
 constexpr int pause_per_listing_time = 40;
 constexpr std::chrono::seconds listing_credit_max{10};  // a quiet time pays for lists after it
 // With 5 % of the packets lost in each direction, all of three fail once in 1,000 tests.
@@ -38,6 +37,17 @@ struct TestConnections {
     bool has_ended = false;
 };
 
+Silence::Outcome outcome_of(host::PortAnswer answer) {
+    switch (answer) {
+        case host::PortAnswer::open: return Silence::Outcome::accepted;
+        case host::PortAnswer::refused: return Silence::Outcome::refused;
+        case host::PortAnswer::no_route: return Silence::Outcome::no_route;
+        case host::PortAnswer::silent: return Silence::Outcome::timed_out;
+        case host::PortAnswer::untried: break;
+    }
+    return Silence::Outcome::untried;
+}
+
 coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test,
                                       std::chrono::milliseconds timeout) {
     host::PortTest port{test->to, timeout};
@@ -48,7 +58,7 @@ coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test,
         co_return;
     }
     const bool is_open = tried.answer == host::PortAnswer::open;
-    test->outcome = is_open ? Silence::Outcome::accepted : Silence::Outcome::failed;
+    test->outcome = outcome_of(tried.answer);
     test->round_trip = tried.took;
     // The first connection after an outage includes the wait for ARP or for a retransmission.
     if (is_open && tried.took > Silence::timeout_min / 3) {
@@ -66,36 +76,110 @@ coord::Task<void> add_test_connection(std::shared_ptr<TestConnections> test,
 SilenceWatch::SilenceWatch(boost::asio::io_context& io,
                            SilenceNeeds needs,
                            SilenceRules rules,
-                           const catalog::Publication* restored)
+                           const config::ConnectionsConfig& config)
     : io_(io),
-      needs_(needs),
-      closes_dead_(rules.close_dead),
-      silence_(std::move(rules)),
-      lister_(needs.threads.make_executor(1)),
-      watching_(io,
-                "silence",
-                {.every = timeouts_read_every},
-                [this](const auto& run) { return watch(run); }),
-      closing_(io, "close connections", {}, [this](const auto& run) { return close_some(run); }) {
-    if (restored != nullptr) publish(*restored);
+      needs_(std::move(needs)),
+      rules_(std::move(rules)),
+      has_hook_(config.is_virtual),
+      is_always_on_(config.is_virtual || config.may_close()),
+      silence_(rules_),
+      metrics_(std::make_shared<const std::vector<coord::Metric>>(silence_.metrics())),
+      watching_(io, "silence", {.every = timeouts_read_every}, [this](const auto& run) {
+          return watch(run);
+      }) {
+    if (config.close_hung.count() > 0) hung_.emplace(config.close_hung);
 }
 
 void SilenceWatch::publish(const catalog::Publication& publication) {
+    has_core_ = publication.connected;
+    if (!watching_.is_started()) return;
+    for (const auto& change : publication.services) unread_.erase(change.either().name);
     silence_.publish(publication, std::chrono::steady_clock::now());
 }
 
+void SilenceWatch::publish(const bulletins::Bulletins& bulletins) {
+    if (hung_) hung_->take(bulletins.ill.findings, std::chrono::steady_clock::now());
+}
+
 void SilenceWatch::start() {
-    closing_.start_asleep();
-    if (closes_dead_) closing_.wake();
+    if (is_always_on_) begin();
+}
+
+void SilenceWatch::begin() {
+    for (auto& service : needs_.everything().services) unread_[service.after->name] = service.after;
+    failures_ = needs_.network.watch_failed_connects();
+    if (!lister_) lister_ = needs_.threads.make_executor(1);
     watching_.start();
 }
 
-void SilenceWatch::stop() {
+void SilenceWatch::set_decides_answers(bool decides) {
+    if (std::exchange(decides_answers_, decides) == decides) return;
+    if (is_always_on_) return silence_.forget_guesses();
+    if (decides) return begin();
     watching_.stop();
-    closing_.stop();
+    silence_ = Silence(rules_);
+    unread_.clear();
+    failures_.reset();
+    metrics_ = std::make_shared<const std::vector<coord::Metric>>(silence_.metrics());
+    if (subscriber_) subscriber_(std::make_shared<const Unreachable>());
+}
+
+void SilenceWatch::read_some_services() {
+    catalog::Publication some;
+    for (std::size_t count = 0; !unread_.empty() && count < instances_per_step;) {
+        some.services.push_back({nullptr, std::move(unread_.extract(unread_.begin()).mapped())});
+        count += 1 + some.services.back().after->instances.size();
+    }
+    silence_.publish(some, std::chrono::steady_clock::now());
+    if (!unread_.empty()) watching_.wake();
+}
+
+void SilenceWatch::follow_failures(const coord::Loop::Run& run) {
+    const auto failed = failures_->take(decides_answers_);
+    cannot_listen_ = failed ? "" : net::sentence(failed.error());
+    if (!failed) return;
+    const auto now = std::chrono::steady_clock::now();
+    run_tests(run, silence_.suspect(*failed, false, now));
+    std::size_t guesses = 0;
+    for (const auto& peer : *failed) {
+        if (peer.port() != 0 || guesses == guessed_addresses_max) continue;
+        auto candidates = silence_.guess(peer.address(), now);
+        if (candidates.empty()) continue;
+        ++guesses;
+        coord::spawn(io_, "find a port", find_port(run, std::move(candidates)));
+    }
+}
+
+// The kernel has named only the address. The hook knows which of its ports programs use.
+coord::Task<void> SilenceWatch::find_port(coord::Loop::Run run,
+                                          std::set<host::Endpoint> candidates) {
+    if (run.has_ended()) co_return;
+    const auto address = candidates.begin()->address();
+    if (has_hook_ && address.is_v4()) {
+        auto question = std::to_string(address.to_v4().to_uint());
+        for (const auto& one : candidates) question += " " + std::to_string(one.port());
+        const auto reply = co_await needs_.hook_table.ask(used_verb, std::move(question));
+        if (run.has_ended()) co_return;
+        std::set<host::Endpoint> used;
+        std::istringstream ports(reply.value.value_or(""));
+        for (std::uint16_t port = 0; ports >> port;) used.emplace(address, port);
+        run_tests(run, silence_.suspect(used, false, std::chrono::steady_clock::now()));
+    }
+    if (decides_answers_)
+        run_tests(run, silence_.suspect(candidates, true, std::chrono::steady_clock::now()));
+}
+
+void SilenceWatch::run_tests(const coord::Loop::Run& run, const std::vector<Silence::Test>& tests) {
+    for (const auto& test : tests) coord::spawn(io_, "test connections", run_test(run, test));
 }
 
 coord::Task<void> SilenceWatch::watch(coord::Loop::Run run) {
+    read_some_services();
+    follow_failures(run);
+    tell_change();
+    if (hung_ && has_core_)
+        needs_.closer.close(hung_->take_due(
+            silence_.answered(), silence_.unreachable(), std::chrono::steady_clock::now()));
     const auto timeouts = needs_.network.count_tcp_timeouts();
     const auto now = std::chrono::steady_clock::now();
     const auto need = silence_.need(now);
@@ -128,9 +212,8 @@ coord::Task<void> SilenceWatch::look(coord::Loop::Run run) {
     if (!listed) co_return;
     auto steps = silence_.judge(look);
     tell_change();
-    for (const auto& test : steps.tests) coord::spawn(io_, "test connections", run_test(run, test));
-    to_close_.merge(steps.to_close);
-    if (!to_close_.empty()) closing_.wake();
+    run_tests(run, steps.tests);
+    needs_.closer.close(std::move(steps.to_close));
 }
 
 coord::Task<void> SilenceWatch::run_test(coord::Loop::Run run, Silence::Test test) {
@@ -153,47 +236,23 @@ coord::Task<void> SilenceWatch::run_test(coord::Loop::Run run, Silence::Test tes
     watching_.wake();
 }
 
-// An empty request shows whether closing is possible: at the start, and after a failure.
-coord::Task<void> SilenceWatch::close_some(coord::Loop::Run run) {
-    CloseRequest request{::geteuid(), ::getpid()};
-    while (!to_close_.empty() && request.dead.size() < dead_endpoints_max)
-        request.dead.insert(to_close_.extract(to_close_.begin()));
-    boost::asio::steady_timer pause(io_, hook_goes_first_by);
-    co_await pause.async_wait(coord::use_tuple);
-    if (run.has_ended()) co_return;
-    const auto closed = co_await needs_.hook_table.ask(close_verb, encode(request));
-    if (run.has_ended()) co_return;
-    cannot_close_ = closed.error;
-    if (!to_close_.empty()) closing_.wake();
-    if (!cannot_close_.empty()) closing_.wake_after(pause_after_failed_closing);
-    if (!closed.value || *closed.value == nothing_closed) co_return;
-    const auto& first = request.dead.begin()->first;
-    coord::logger("agent.connections")
-        .info("closed connections to dead instances instances={} first={} {}",
-              request.dead.size(),
-              net::format(net::HostPort{first.address().to_string(), first.port()}),
-              *closed.value);
-}
-
 void SilenceWatch::tell_change() {
     auto change = silence_.take_change();
     if (!change) return;
     coord::logger("agent.connections")
-        .info("silent instances changed silent={} service={}",
+        .info("unreachable instances changed unreachable={} service={}",
               change->endpoints.size(),
               *change->changed_services.begin());
+    metrics_ = std::make_shared<const std::vector<coord::Metric>>(silence_.metrics());
     if (subscriber_) subscriber_(std::make_shared<const Unreachable>(std::move(*change)));
 }
 
 Problems SilenceWatch::problems() const {
+    if (!is_always_on_ && (has_core_ || !decides_answers_)) return {};
     auto problems = silence_.problems(std::chrono::steady_clock::now());
-    if (!cannot_look_.empty())
-        problems.push_back({.name = "sockets_unknown",
-                            .text = "cannot list the sockets of its programs: " + cannot_look_});
-    if (!cannot_close_.empty())
-        problems.push_back({.name = "closing_failed",
-                            .text = "cannot close connections to dead instances: " + cannot_close_,
-                            .next_here = "roster resolver status"});
+    if (const auto& why = cannot_look_.empty() ? cannot_listen_ : cannot_look_; !why.empty())
+        problems.push_back(
+            {.name = "sockets_unknown", .text = "cannot list the sockets of its programs: " + why});
     return problems;
 }
 

@@ -4,10 +4,12 @@
 // Fed by:  Hook.
 // Thread:  one at a time.
 // Holds:   a head counts only slots that exist: the slots are written first, then the head, and
-//          spare slots are erased last. It keeps no copy, so another process can take over.
+//          spare slots are erased last. The heads of an address form a list. It keeps no copy, so
+//          another process can take over.
 // Fails:   see bpf/kernel.hpp. If the map is full, a service gets only the slots that fit.
 
 #include "agent/base/bpf/kernel.hpp"
+#include "agent/discovery/connections/hook_program.hpp"
 #include "agent/discovery/connections/slots.hpp"
 
 #include <cstdint>
@@ -36,7 +38,11 @@ public:
 private:
     [[nodiscard]] std::uint32_t number_of(net::Ipv4 address) const;
     // Returns how many have fitted.
-    std::uint32_t write_slots(std::uint32_t number, std::uint32_t first, const Targets& targets);
+    std::uint32_t write_slots(EntryKey first, const Targets& targets);
+    // Returns false if the head has not fitted. `next`: see MapEntry.
+    bool write_head(EntryKey key, const PortTargets& targets, std::uint32_t next);
+    void erase_head(EntryKey key);
+    void erase_spare_slots(const MapEntry& old, const MapEntry& head);
 
     bpf::Handle map_;
     net::Ipv4Range range_;

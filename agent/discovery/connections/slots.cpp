@@ -29,6 +29,11 @@ bool take_targets(std::string_view& text, Targets& targets) {
     return true;
 }
 
+bool take_port_targets(std::string_view& text, PortTargets& port) {
+    return take_targets(text, port.of_containers) && take_targets(text, port.of_host) &&
+           std::ranges::none_of(port.of_containers, is_loopback, &Target::address);
+}
+
 }  // namespace
 
 std::vector<Slot> make_slots(const Targets& targets) {
@@ -63,15 +68,23 @@ std::vector<Slot> make_slots(const Targets& targets) {
 std::string encode(const std::vector<Redirection>& redirections) {
     std::string text;
     const auto add = [&text](std::size_t number) { text += std::to_string(number) + ' '; };
-    for (const auto& redirection : redirections) {
-        add(redirection.address);
-        for (const auto* targets : {&redirection.of_containers, &redirection.of_host}) {
+    const auto add_targets = [&add](const PortTargets& port) {
+        for (const auto* targets : {&port.of_containers, &port.of_host}) {
             add(targets->size());
             for (const auto& target : *targets) {
                 add(target.address);
                 add(target.port);
                 add(target.weight);
             }
+        }
+    };
+    for (const auto& redirection : redirections) {
+        add(redirection.address);
+        add_targets(redirection.any);
+        for (const auto& [port, targets] : redirection.named) {
+            text += ':';
+            add(port);
+            add_targets(targets);
         }
     }
     return text;
@@ -80,11 +93,15 @@ std::string encode(const std::vector<Redirection>& redirections) {
 std::optional<std::vector<Redirection>> parse_redirections(std::string_view text) {
     std::vector<Redirection> redirections;
     while (!text.empty()) {
-        auto& [address, of_containers, of_host] = redirections.emplace_back();
-        if (!take_number(text, address) || !take_targets(text, of_containers) ||
-            !take_targets(text, of_host) ||
-            std::ranges::any_of(of_containers, is_loopback, &Target::address))
-            return std::nullopt;
+        auto& [address, any, named] = redirections.emplace_back();
+        if (!take_number(text, address) || !take_port_targets(text, any)) return std::nullopt;
+        while (text.starts_with(':')) {
+            text.remove_prefix(1);
+            std::uint16_t port = 0;
+            if (!take_number(text, port) || port == 0 || named.contains(port) ||
+                !take_port_targets(text, named[port]))
+                return std::nullopt;
+        }
     }
     return redirections;
 }

@@ -9,6 +9,7 @@
 #include "agent/base/net/ipv4_range.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,12 +26,23 @@ struct Target {
 };
 using Targets = std::vector<Target>;
 
-// Without targets, connections are refused.
-struct Redirection {
-    net::Ipv4 address = 0;
+// Where connections to one port of a virtual address go. Without targets, they are refused.
+struct PortTargets {
     Targets of_containers = {};  // for programs in other network namespaces than the agent's
     Targets of_host = {};        // for all others; empty: the same
 
+    bool operator==(const PortTargets&) const = default;
+};
+
+struct Redirection {
+    net::Ipv4 address = 0;
+    PortTargets any = {};
+    std::map<std::uint16_t, PortTargets> named = {};  // These ports are exceptions. None is 0.
+
+    [[nodiscard]] const PortTargets& at(std::uint16_t port) const {
+        const auto found = named.find(port);
+        return found == named.end() ? any : found->second;
+    }
     bool operator==(const Redirection&) const = default;
 };
 
@@ -48,7 +60,7 @@ struct Slot {
 // method), so the weights 1 and 1,000 need two slots.
 std::vector<Slot> make_slots(const Targets& targets);
 
-// Numbers with spaces between them.
+// Numbers with spaces between them, and a colon before each named port.
 std::string encode(const std::vector<Redirection>& redirections);
 // Also refuses a loopback address for containers.
 std::optional<std::vector<Redirection>> parse_redirections(std::string_view text);

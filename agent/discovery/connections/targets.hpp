@@ -6,11 +6,17 @@
 // Holds:   the targets are the instances that DNS answers with. If a program can use none of those,
 //          it gets those of other zones, but never one that stands by. It cannot use an instance
 //          without an IPv4 address, nor from a container one on loopback. Unreachable instances are
-//          left out unless no other is left.
+//          left out unless no other is left. A named port leads only to the instances that have it.
 
 #include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/connections/close_request.hpp"
 #include "agent/discovery/connections/slots.hpp"
 #include "agent/discovery/connections/unreachable.hpp"
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
 
 namespace agent::connections {
 
@@ -20,7 +26,36 @@ struct TargetRules {
     Unreachable unreachable = {};
 };
 
-Redirection
-choose_targets(net::Ipv4 address, const catalog::ServiceView& service, const TargetRules& rules);
+// `tag`: only instances with this tag; empty: all.
+Redirection choose_targets(net::Ipv4 address,
+                           const catalog::ServiceView& service,
+                           const TargetRules& rules,
+                           const std::string& tag = {});
+
+// What one virtual name does with one instance, for the programs of the host.
+struct Destination {
+    std::string name = {};  // "primary.db"; empty: this host has no virtual name for the service
+    std::string node;
+    std::string id;
+    std::string address;
+    double share = 0;  // of the new connections, from 0 to 1
+    bool is_unreachable = false;
+    std::string why = {};  // it is left out, or is used though it is unreachable
+};
+std::vector<Destination> explain_targets(const catalog::ServiceView& service,
+                                         const TargetRules& rules,
+                                         const std::string& tag);
+
+// Remembers which instances have had a tag, to find those that have lost it to another.
+class TagHolders {
+public:
+    // `through` is the address of the tag's name. Call it only if that has targets. An instance that
+    // stops or is gone loses only a tag for one instance: others may still finish their requests.
+    UnwantedPeers
+    take_former(const catalog::ServiceView& service, const std::string& tag, net::Ipv4 through);
+
+private:
+    std::optional<std::set<host::Endpoint>> holders_;  // none: an earlier run may have used any
+};
 
 }  // namespace agent::connections

@@ -26,6 +26,12 @@ bool is_addressable(std::string_view folded_name) {
            folded_name.find_first_not_of(allowed) == std::string_view::npos;
 }
 
+VirtualName split_name(std::string_view name) {
+    const auto dot = name.find('.');
+    if (dot == std::string_view::npos) return {{}, std::string(name)};
+    return {std::string(name.substr(0, dot)), std::string(name.substr(dot + 1))};
+}
+
 std::string address_path(std::string_view service) {
     return std::string(virtual_root) + "/" + std::string(service);
 }

@@ -29,6 +29,13 @@ inline constexpr std::chrono::seconds address_ttl{60};
 // Whether a service of this name gets an address: it must be one label that resolvers accept.
 bool is_addressable(std::string_view folded_name);
 
+// "primary.db" has the tag "primary" and the service "db". "db" has no tag.
+struct VirtualName {
+    std::string tag;
+    std::string service;
+};
+VirtualName split_name(std::string_view name);
+
 // The content of /roster/virtual/<service in lower case>.
 struct AddressRecord {
     std::uint32_t number = 0;    // from 1
@@ -53,7 +60,7 @@ coord::Parsed<AddressRecord> decode_address(std::string_view json);
 coord::Parsed<AddressCounter> decode_counter(std::string_view json);
 
 struct AddressChange {
-    std::string service;                   // in lower case
+    std::string service;                   // in lower case, perhaps with a tag: see VirtualName
     std::optional<net::Ipv4> before = {};  // none: it is new
     std::optional<net::Ipv4> after = {};   // none: it has no address any more
 

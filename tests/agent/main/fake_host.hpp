@@ -128,6 +128,14 @@ private:
         return {};
     }
     [[nodiscard]] std::optional<std::uint64_t> count_tcp_timeouts() const override { return 0; }
+    [[nodiscard]] std::unique_ptr<host::FailedConnects> watch_failed_connects() const override {
+        struct None final : host::FailedConnects {
+            coord::Result<std::set<host::Endpoint>> take(bool /*expects_some*/) override {
+                return std::set<host::Endpoint>();
+            }
+        };
+        return std::make_unique<None>();
+    }
 
     coord::Task<host::PortResult> test(host::PortTest test) override {
         co_return host::PortResult{ports.contains(test.to.port) ? host::PortAnswer::open

@@ -34,7 +34,9 @@ struct Host {
     std::uint16_t last_port = 0;
     std::map<std::uint64_t, Socket*> sockets = {};  // the open ones, by number
     // The table of virtual addresses; none until the hook is attached.
-    std::optional<std::map<Ipv4, agent::connections::Targets>> redirections = {};
+    std::optional<std::map<Ipv4, agent::connections::Redirection>> redirections = {};
+    // The peers of connections that have failed to open; none while no agent listens.
+    std::optional<std::set<std::pair<Ipv4, std::uint16_t>>> failed_connects = {};
 
     [[nodiscard]] Time read_steady_clock() const;
     [[nodiscard]] Time read_wall_clock() const;

@@ -40,9 +40,32 @@ host::TcpConnection describe(const Stream& stream) {
     return connection;
 }
 
+// Like Linux's, it misses the first failure after a quiet minute.
+class SimulatedFailedConnects final : public host::FailedConnects {
+public:
+    explicit SimulatedFailedConnects(Host& machine) : host_(machine) {
+        host_.failed_connects.emplace();
+    }
+    ~SimulatedFailedConnects() override { host_.failed_connects.reset(); }
+
+    coord::Result<std::set<host::Endpoint>> take(bool expects_some) override {
+        const auto failed = std::exchange(*host_.failed_connects, {});
+        std::set<host::Endpoint> peers;
+        if (expects_some || now() < listens_until_)
+            for (const auto& [ip, port] : failed)
+                peers.emplace(boost::asio::ip::address_v4(ip), port);
+        if (!failed.empty()) listens_until_ = now() + std::chrono::minutes(1);
+        return peers;
+    }
+
+private:
+    Host& host_;
+    Time listens_until_{};
+};
+
 class SimulatedNetwork final : public host::Network {
 public:
-    explicit SimulatedNetwork(const Host& machine) : host_(machine) {}
+    explicit SimulatedNetwork(Host& machine) : host_(machine) {}
 
     [[nodiscard]] agent::net::OwnAddresses list_addresses() const override {
         return agent::net::list_own_addresses();
@@ -88,9 +111,12 @@ public:
     [[nodiscard]] std::optional<std::uint64_t> count_tcp_timeouts() const override {
         return host_.tcp_timeouts;
     }
+    [[nodiscard]] std::unique_ptr<host::FailedConnects> watch_failed_connects() const override {
+        return std::make_unique<SimulatedFailedConnects>(host_);
+    }
 
 private:
-    const Host& host_;
+    Host& host_;
 };
 
 class SimulatedDisks final : public host::Disks {
@@ -191,10 +217,10 @@ private:
             host_.redirections.emplace();
         auto& table = *host_.redirections;
         const auto redirections = connections::parse_redirections(data.substr(1));
-        for (const auto& [address, of_containers, of_host] : redirections.value()) {
-            if (how == connections::Writing::missing && table.contains(address)) continue;
-            table[address] = of_host.empty() ? of_containers : of_host;
-            if (table[address].empty()) table.erase(address);
+        for (const auto& each : redirections.value()) {
+            if (how == connections::Writing::missing && table.contains(each.address)) continue;
+            table[each.address] = each;
+            if (each == connections::Redirection{each.address}) table.erase(each.address);
         }
         return {encode(connections::HookReport{static_cast<std::uint32_t>(host_.boot)}), {}};
     }
@@ -215,7 +241,10 @@ private:
             if (stream.is_of_program && (stream.is_open() || stream.is_connecting()))
                 all.push_back(describe(stream));
         });
-        auto chosen = choose_sockets(connections::decode_close_request(line).value(), all);
+        const auto request = connections::decode_close_request(line).value();
+        reset(choose_unwanted(
+            request, all, [this](auto number) { return find_stream(number)->asked; }));
+        auto chosen = choose_sockets(request, all);
         const auto quiet = connections::find_quiet(chosen, all);
         for (const auto& connection : quiet) {
             chosen.erase(connection.inode);

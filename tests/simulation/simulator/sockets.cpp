@@ -30,7 +30,9 @@ bool redirect(const Host& host, Address& to) {
     if (!host.redirections || !virtual_range.contains(to.ip)) return true;
     const auto found = host.redirections->find(to.ip);
     if (found == host.redirections->end()) return false;
-    const auto slots = agent::connections::make_slots(found->second);
+    const auto& [of_containers, of_host] = found->second.at(to.port);
+    const auto slots = agent::connections::make_slots(of_host.empty() ? of_containers : of_host);
+    if (slots.empty()) return false;
     const auto& slot = slots[random_numbers()() % slots.size()];
     const bool is_first = static_cast<std::uint32_t>(random_numbers()()) < slot.threshold;
     const auto& target = is_first ? slot.first : slot.second;
@@ -59,6 +61,7 @@ int Socket::bind(Address address) {
 }
 
 bool Socket::aim_at(Address to) {
+    asked = to.ip;
     if (!redirect(host, to)) return false;
     if (local.ip == 0) local.ip = is_loopback(to.ip) ? INADDR_LOOPBACK : host.address;
     if (local.port == 0) local.port = take_port(host);
@@ -244,6 +247,8 @@ Fate Stream::decide_fate_from_peer() const {
 }
 
 void Stream::fail(int why) {
+    if (is_connecting() && !is_unix && host.failed_connects)
+        host.failed_connects->emplace(remote->ip, remote->port);
     if (std::exchange(state_, State::failed) == State::failed) return;
     error = why;
     notify();

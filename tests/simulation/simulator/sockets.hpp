@@ -40,7 +40,8 @@ public:
     bool is_unix = false;
     Address local;
     std::optional<Address> remote;
-    int error = 0;  // until it is read
+    Ipv4 asked = 0;  // what connect() was given, such as a virtual address
+    int error = 0;   // until it is read
 
 protected:
     // Sets both addresses. Returns false if a virtual address leads nowhere.

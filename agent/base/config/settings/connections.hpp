@@ -8,6 +8,7 @@
 
 #include "agent/base/net/ipv4_range.hpp"
 
+#include <chrono>
 #include <string>
 
 namespace agent::config {
@@ -19,7 +20,9 @@ struct ConnectionsConfig {
     // The control group of the programs, as /proc/PID/cgroup names it: "/system.slice". It has no
     // "." or "..", and no slash at its end. "/": all programs.
     std::string cgroup = "/";
+    std::chrono::milliseconds close_hung{0};  // after so long; 0: never
 
+    [[nodiscard]] bool may_close() const { return close_dead || close_hung.count() > 0; }
     bool operator==(const ConnectionsConfig&) const = default;
 };
 

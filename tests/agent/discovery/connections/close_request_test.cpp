@@ -64,5 +64,20 @@ TEST(CloseRequest, an_open_connection_is_quiet_unless_one_to_its_instance_has_st
     EXPECT_EQ(quiet.front().inode, 2U);
 }
 
+TEST(UnwantedPeers, are_read_as_they_were_written_and_mean_only_their_virtual_address) {
+    const auto at = [](std::uint16_t port) {
+        return host::Endpoint(boost::asio::ip::make_address("10.0.0.7"), port);
+    };
+    const CloseRequest request{112, 1, {}, {{at(1)}, {at(2), 7}}};
+    const std::vector<host::TcpConnection> open{
+        {at(1), 1}, {at(1), 2, 112}, {at(2), 7}, {at(2), 8}, {at(3), 9}};
+
+    EXPECT_EQ(decode_close_request(encode(request)), request);
+    EXPECT_FALSE(decode_close_request("0 0 10.0.0.7:1 @4294967296"));
+    EXPECT_EQ(
+        choose_unwanted(request, open, [](auto inode) { return static_cast<net::Ipv4>(inode); }),
+        (std::set<std::uint64_t>{1, 7}));
+}
+
 }  // namespace
 }  // namespace agent::connections

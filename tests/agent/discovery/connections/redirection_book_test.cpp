@@ -34,7 +34,7 @@ protected:
         return book.settle(batch, map).value_or(VirtualNames()).changes;
     }
     static Redirection to(net::Ipv4 address, std::uint16_t port) {
-        return {address, {{0x0A00'0001, port}}};
+        return {address, {{{0x0A00'0001, port}}}};
     }
 
     RedirectionBook book{{{}, range}};
@@ -58,6 +58,39 @@ TEST_F(RedirectionBookTest, replaces_nothing_before_the_catalog_is_current) {
     EXPECT_EQ(batch.redirections.size(), 2U);
     step();
     EXPECT_EQ(batch.how, Writing::changes);
+}
+
+TEST_F(RedirectionBookTest, writes_what_changes_after_a_start_without_the_core) {
+    serve("web", 80, false);
+    step();
+
+    serve("web", 81, false);
+    step();
+
+    EXPECT_EQ(batch.how, Writing::changes);
+    EXPECT_EQ(batch.redirections, Written{to(first, 81)});
+}
+
+TEST_F(RedirectionBookTest, a_name_with_a_tag_follows_its_service) {
+    constexpr auto third = range.base + 3;
+    const auto promote = [&](std::uint16_t port) {
+        auto publication = support::publication(1);
+        std::vector<support::Instance> instances{{{}, "10.0.0.1", 1}, {{}, "10.0.0.1", 2}};
+        if (port != 0) instances.at(port - 1U).tags = {"Primary"};
+        publication.services.push_back({nullptr, support::make_service("DB", instances)});
+        book.take(publication, now);
+        step();
+    };
+    book.take(VirtualAddresses{range, {{"primary.db", {}, third}}});
+    promote(1);
+
+    promote(0);
+    EXPECT_EQ(batch.redirections, Written{{third}});
+    EXPECT_EQ(batch.untagged, UnwantedPeers()) << "no other has the tag";
+    promote(2);
+    EXPECT_EQ(batch.redirections, Written{to(third, 2)});
+    EXPECT_EQ(batch.untagged,
+              (UnwantedPeers{{{boost::asio::ip::address_v4(0x0A00'0001), 1}, third}}));
 }
 
 TEST_F(RedirectionBookTest, writes_only_what_has_changed) {

@@ -80,12 +80,75 @@ TEST_F(SilenceTest, leaves_a_silent_instance_out_until_it_accepts) {
     EXPECT_EQ(silent, Endpoints{on(7)});
     peers.clear();
 
-    test(Outcome::failed);
+    test(Outcome::refused);
     EXPECT_EQ(silent, Endpoints{on(7)});
     test(Outcome::accepted);
     EXPECT_EQ(silent, Endpoints{});
     test(Outcome::accepted);
     EXPECT_EQ(silence.need(now + 60s), Silence::Need::none);
+}
+
+TEST_F(SilenceTest, leaves_an_instance_that_refuses_out_and_closes_nothing) {
+    peers[on(7)] = idle;
+    ASSERT_EQ(silence.suspect({on(7), on(99)}, false, now).size(), 1U);
+    silence.report(on(7), Outcome::refused, 1ms, now);
+    EXPECT_EQ(silence.take_change().value().refusing, Endpoints{on(7)});
+
+    EXPECT_EQ(test(Outcome::refused), Endpoints{});
+    EXPECT_EQ(silence.problems(now + 15s).size(), 1U);
+    test(Outcome::accepted);
+    EXPECT_EQ(silence.unreachable(), Endpoints{});
+}
+
+TEST_F(SilenceTest, a_guess_counts_only_if_it_is_refused_and_is_no_problem) {
+    serve({7, 8, 9});
+    ASSERT_EQ(silence.suspect({on(7), on(8)}, true, now).size(), 2U);
+    silence.report(on(7), Outcome::refused, 1ms, now);
+    silence.report(on(8), Outcome::timed_out, 1ms, now);
+    silence.suspect({on(7), on(8)}, false, now);  // These were its own tests.
+
+    test(Outcome::refused);
+    EXPECT_EQ(silent, Endpoints{on(7)});
+    EXPECT_TRUE(silence.problems(now + 60s).empty());
+    silence.forget_guesses();
+    test(Outcome::refused);
+    EXPECT_EQ(silence.suspects(), Endpoints{});
+}
+
+TEST_F(SilenceTest, guesses_ever_more_rarely_for_a_program_that_fails_all_day) {
+    int guesses = 0;
+    for (const auto end = now + 300s; now < end; now += 100ms)
+        guesses += static_cast<int>(silence.guess(on(7).address(), now).size());
+
+    EXPECT_EQ(guesses, 15);
+    EXPECT_EQ(silence.guess(on(99).address(), now), Endpoints{});
+}
+
+TEST_F(SilenceTest, tests_100_instances_a_second_if_10000_refuse) {
+    std::vector<unsigned> hosts;
+    Endpoints failed;
+    for (unsigned host = 1; host <= 10'000; ++host) {
+        hosts.push_back(host);
+        failed.insert(on(host));
+    }
+    serve(hosts);
+    const auto count_tests = [&](std::chrono::seconds time) {
+        std::size_t count = 0;
+        for (const auto end = now + time; now < end; now += 2s) {
+            const auto tests = silence.judge({now}).tests;
+            for (const auto& one : tests) silence.report(one.to, Outcome::refused, 1ms, now);
+            count += tests.size();
+        }
+        return count;
+    };
+    EXPECT_EQ(count_tests(10s), 0U) << "no client has failed";
+
+    for (const auto& one : failed)
+        for (const auto& test : silence.suspect({one}, false, now))
+            silence.report(test.to, Outcome::refused, 1ms, now);
+    count_tests(100s);
+
+    EXPECT_LE(count_tests(100s), 10'000U);
 }
 
 TEST_F(SilenceTest, a_socket_that_hears_meanwhile_saves_the_instance) {
@@ -111,7 +174,7 @@ TEST_F(SilenceTest, follows_an_instance_that_went_while_connections_remain) {
     serve({8});
 
     EXPECT_EQ(test(Outcome::accepted), Endpoints{});  // Only its agent has died.
-    EXPECT_EQ(test(Outcome::failed), Endpoints{});    // It finishes its requests.
+    EXPECT_EQ(test(Outcome::refused), Endpoints{});   // It finishes its requests.
     EXPECT_EQ(test(Outcome::timed_out), Endpoints{on(7)});
     EXPECT_EQ(silent, Endpoints{});
     peers.clear();

@@ -33,7 +33,9 @@ TEST(Slots, draw_each_target_by_its_weight) {
 
 TEST(Slots, redirections_are_read_as_they_were_written) {
     const std::vector<Redirection> all{
-        {1}, {2, {{0x0A000001, 80, 3}}, {{0x7F000001, 0, 1}, {0x0A000001, 80, 3}}}};
+        {1},
+        {2, {{{0x0A000001, 80, 3}}, {{0x7F000001, 0, 1}, {0x0A000001, 80, 3}}}},
+        {3, {}, {{81, {}}, {82, {{{0x0A000001, 82, 1}}}}}}};
 
     EXPECT_EQ(parse_redirections(encode(all)), all);
     EXPECT_EQ(parse_redirections(""), std::vector<Redirection>());
@@ -43,6 +45,9 @@ TEST(Slots, malformed_redirections_are_refused) {
     for (const auto* text : {"1 ",
                              "1 0 0",
                              "x 0 0 ",
+                             "1 0 0 :0 0 0 ",
+                             "1 0 0 :80 0 0 :80 0 0 ",
+                             "1 0 0 :80 1 2130706433 80 1 0 ",
                              "1 4294967295 ",
                              "1 1 5 65536 1 0 ",
                              "1 1 5 80 0 0 ",

@@ -1,0 +1,210 @@
+#include "agent/discovery/connections/local_answers.hpp"
+
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/connections/endpoints.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <tuple>
+#include <vector>
+
+namespace agent::connections {
+namespace {
+
+using catalog::InstanceView;
+
+struct InstanceEdit {
+    std::vector<const InstanceView*> goes;
+    std::vector<InstanceView> comes;
+
+    // `service` may be null.
+    LocalAnswers::View apply(const std::string& name, const LocalAnswers::View& service) && {
+        if (goes.empty() && comes.empty()) return service;
+        auto here = std::make_shared<const catalog::ServiceView>(
+            catalog::ServiceView{name,
+                                 service ? service->index : CatalogIndex{},
+                                 instances_of(service.get()).changed(goes, std::move(comes))});
+        if (!service || !service->abroad) return here;
+        auto abroad = *service->abroad;
+        abroad.here = std::move(here);
+        return catalog::make_whole(name, std::move(abroad));
+    }
+};
+
+const InstanceView*
+find_own(const catalog::Instances& all, const std::string& node, const std::string& id) {
+    for (const auto& some : {all.with_id(node, id), all.held()})
+        for (const auto& one : some)
+            if (one.record.node() == node && one.record.id() == id && !one.record.external())
+                return &one;
+    return nullptr;
+}
+
+// `listed` may be null.
+InstanceView without_new_tags(InstanceView own, const InstanceView* listed) {
+    auto record = own.record.unpack();
+    std::erase_if(record.service.tags, [listed](const auto& tag) {
+        return listed == nullptr || !catalog::has_tag(*listed, tag);
+    });
+    own.record = PackedRecord(record);
+    if (listed == nullptr) return own;
+    own.create_index = listed->create_index;
+    own.modify_index = listed->modify_index;
+    return own;
+}
+
+auto seen_by_clients(const InstanceView& one) {
+    return std::tuple(one.health,
+                      one.maintenance,
+                      one.draining,
+                      one.address(),
+                      one.record.port(),
+                      one.record.tags().size());
+}
+
+bool has_stand_ins(const catalog::ServiceView* service) {
+    if (service != nullptr && service->abroad && service->abroad->rule) return true;
+    return std::ranges::any_of(catalog::instances_of(service), [](const auto& one) {
+        return catalog::may_have_settings(one) &&
+               one.record.meta().contains(std::string(catalog::priority_key));
+    });
+}
+
+InstanceView with_failed_check(InstanceView instance, const char* why) {
+    auto record = instance.record.unpack();
+    auto& [check, status] = record.checks.emplace_back();
+    check.id = std::string(unreachable_check_prefix) + record.service.id;
+    check.name = "Connections from this host";
+    check.service_id = record.service.id;
+    status = {Health::critical, why};
+    instance.record = PackedRecord(record, instance.record.znode());
+    instance.health = Health::critical;
+    instance.since_ms = 0;
+    return instance;
+}
+
+}  // namespace
+
+LocalAnswers::View
+LocalAnswers::add_own(const std::string& name, const View& service, Own& own) const {
+    const auto serves = [this](const InstanceView* one) {
+        return one != nullptr && is_in(judge(*one, rules_.question));
+    };
+    const bool may_enter = (service || rules_.follows_all) && !has_stand_ins(service.get());
+    InstanceEdit edit;
+    for (auto at = own.begin(); at != own.end();) {
+        const auto& [id, now] = *at;
+        const auto* const listed = find_own(instances_of(service.get()), rules_.node, id);
+        const auto shown = now ? std::optional(without_new_tags(*now, listed)) : std::nullopt;
+        const bool is_same = listed == nullptr
+                                 ? !shown
+                                 : shown && seen_by_clients(*shown) == seen_by_clients(*listed);
+        at = is_same ? own.erase(at) : std::next(at);
+        const bool is_new = shown && (listed == nullptr || (serves(&*shown) && !serves(listed)));
+        if (is_same || (is_new && !may_enter)) continue;
+        if (listed != nullptr) edit.goes.push_back(listed);
+        if (shown) edit.comes.push_back(*shown);
+    }
+    return std::move(edit).apply(name, service);
+}
+
+LocalAnswers::View LocalAnswers::mark_unreachable(const View& service) const {
+    std::vector<const InstanceView*> failing;
+    Health best = Health::critical;  // of the others
+    std::set<std::string_view, catalog::FoldedOrder> their_tags;
+    for (const auto& choice : catalog::select(*service, rules_.question)) {
+        const auto& instance = *choice.instance;
+        if (!is_in(choice.rule) || choice.rule == catalog::Rule::stand_by) continue;
+        if (is_among(instance, unreachable_.endpoints)) {
+            if (choice.site == nullptr) failing.push_back(&instance);
+            continue;
+        }
+        best = std::min(best, instance.health);
+        for (const auto tag : instance.record.tags()) their_tags.insert(tag);
+    }
+    InstanceEdit edit;
+    const auto has_other = [&](auto tag) { return their_tags.contains(tag); };
+    for (const auto* instance : failing) {
+        const bool refuses = is_among(*instance, unreachable_.refusing);
+        if (best == Health::critical || best > instance->health) continue;
+        if (!refuses && !std::ranges::all_of(instance->record.tags(), has_other)) continue;
+        edit.goes.push_back(instance);
+        edit.comes.push_back(with_failed_check(*instance, refuses ? refuses_here : is_silent_here));
+    }
+    return std::move(edit).apply(service->name, service);
+}
+
+LocalAnswers::View LocalAnswers::correct(const std::string& name, const View& of_catalog) {
+    auto view = of_catalog;
+    if (const auto own = own_.find(name); own != own_.end()) {
+        view = add_own(name, view, own->second);
+        if (own->second.empty()) own_.erase(own);
+    }
+    if (view && unreachable_.services.contains(name)) view = mark_unreachable(view);
+    if (view == of_catalog)
+        shown_.erase(name);
+    else
+        shown_[name] = view;
+    return view;
+}
+
+LocalAnswers::Shown LocalAnswers::take(const Shown& of_catalog) {
+    state_ = without_changes(*of_catalog);
+    if (shown_.empty() && own_.empty() && unreachable_.services.empty()) return of_catalog;
+    auto shown = std::make_shared<catalog::Publication>(*of_catalog);
+    for (auto& change : shown->services) {
+        const auto name = change.either().name;
+        if (const auto before = shown_.find(name); before != shown_.end())
+            change.before = before->second;
+        change.after = correct(name, change.after);
+    }
+    shown->exact = shown->exact && shown_.empty();
+    return shown;
+}
+
+catalog::Publication LocalAnswers::correct_all(catalog::Publication everything) const {
+    std::erase_if(everything.services,
+                  [this](const auto& change) { return shown_.contains(change.either().name); });
+    for (const auto& [name, view] : shown_) everything.services.push_back({nullptr, view});
+    return everything;
+}
+
+void LocalAnswers::set_own(const std::string& service,
+                           const std::string& id,
+                           std::optional<InstanceView> instance) {
+    own_[service].insert_or_assign(id, std::move(instance));
+    changed_.insert(service);
+}
+
+bool LocalAnswers::differs(const std::string& service, const std::string& id) const {
+    const auto own = own_.find(service);
+    return own != own_.end() && own->second.contains(id);
+}
+
+void LocalAnswers::set_unreachable(const Unreachable& unreachable) {
+    const auto before = std::exchange(unreachable_, unreachable);
+    std::ranges::set_symmetric_difference(
+        before.services, unreachable.services, std::inserter(changed_, changed_.end()));
+    changed_.insert(unreachable.changed_services.begin(), unreachable.changed_services.end());
+}
+
+void LocalAnswers::clear() {
+    own_.clear();
+    unreachable_ = {};
+    for (const auto& [name, view] : shown_) changed_.insert(name);
+}
+
+LocalAnswers::Shown LocalAnswers::take_changes() {
+    if (!state_.synced) return nullptr;
+    auto shown = std::make_shared<catalog::Publication>(state_);
+    for (const auto& name : std::exchange(changed_, {})) {
+        const auto of_catalog = rules_.find(name);
+        auto before = shown_.contains(name) ? shown_.at(name) : of_catalog;
+        auto after = correct(name, of_catalog);
+        if (before != after) shown->services.push_back({std::move(before), std::move(after)});
+    }
+    shown->exact = shown->exact && shown_.empty();
+    return shown->services.empty() ? nullptr : shown;
+}
+
+}  // namespace agent::connections

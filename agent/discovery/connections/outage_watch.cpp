@@ -1,0 +1,102 @@
+// Tested by: tests/system/half_dead_test.py
+#include "agent/discovery/connections/outage_watch.hpp"
+
+#include "coord/base/log.hpp"
+#include "coord/proto/path.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+namespace agent::connections {
+namespace {
+
+constexpr std::chrono::milliseconds corrections_pace{20};
+
+// Clients of other hosts may read these answers. So they get no more than the tree would have.
+void keep_first_lines(std::vector<Check>& checks) {
+    for (auto& [definition, status] : checks)
+        status.output.resize(std::min(status.output.find('\n'), status.output.size()));
+}
+
+}  // namespace
+
+OutageWatch::OutageWatch(boost::asio::io_context& io, OutageOptions options)
+    : options_(std::move(options)),
+      loop_(io, "core outage", {.pace = corrections_pace}, [this] { step(); }) {}
+
+void OutageWatch::take(const std::shared_ptr<const catalog::Publication>& publication) {
+    if (std::exchange(has_core_, publication->connected) != publication->connected) {
+        since_ = Clock::now();
+        if (is_correcting_ && !has_core_) note_all();
+        loop_.wake();
+    }
+    options_.show(options_.answers.take(publication));
+}
+
+void OutageWatch::publish(const std::shared_ptr<const Unreachable>& unreachable) {
+    unreachable_ = unreachable;
+    if (!is_correcting_) return;
+    options_.answers.set_unreachable(*unreachable);
+    loop_.wake();
+}
+
+void OutageWatch::note_write(std::string_view path) {
+    if (!is_correcting_ || !path.starts_with(services_root)) return;
+    const auto name = coord::node_name(path);
+    auto service = read_component(coord::node_name(coord::parent_path(path)));
+    auto id = read_component(name.substr(0, name.rfind('@')));
+    if (!service || !id || (has_core_ && !options_.answers.differs(*service, *id))) return;
+    changed_.emplace(std::move(*service), std::move(*id));
+    loop_.wake();
+}
+
+void OutageWatch::note_all() {
+    for (const auto& [id, local] : options_.registrar.services())
+        changed_.emplace(local.definition.name, id);
+    for (const auto& [none, service] : options_.everything().services)
+        for (const auto& instance : service->instances.on_node(options_.registrar.node().name))
+            if (!instance.record.znode().starts_with('@'))  // a server of the core
+                changed_.emplace(service->name, instance.record.id());
+}
+
+void OutageWatch::read_own() {
+    if (changed_.empty()) return;
+    auto own = options_.registrar.node();
+    keep_first_lines(own.checks);
+    const auto node = std::make_shared<const catalog::NodeView>(
+        catalog::NodeView{decode_node(encode(own)).value.value_or(NodeRecord())});
+    for (const auto& [service, id] : std::exchange(changed_, {})) {
+        auto record = options_.registrar.find_instance(id);
+        if (record) record = decode_instance(encode(*record)).value;  // without the secrets
+        std::optional<catalog::InstanceView> view;
+        if (record && record->service.name == service) {
+            keep_first_lines(record->checks);
+            view = {.record = PackedRecord(*record), .since_ms = options_.clocks.wall_ms()};
+            catalog::attach(*view, node);
+        }
+        options_.answers.set_own(service, id, std::move(view));
+    }
+}
+
+void OutageWatch::step() {
+    const auto due = since_ + (has_core_ ? options_.catches_up : core_is_away_after);
+    if (is_correcting_ == has_core_ && Clock::now() < due) {
+        loop_.wake_at(due);
+    } else if (is_correcting_ == has_core_) {
+        is_correcting_ = !has_core_;
+        changed_.clear();
+        options_.answers.clear();
+        options_.on_change(is_correcting_);
+        if (is_correcting_) {
+            coord::logger("agent.connections")
+                .info("the core is away: this host corrects its answers by what it sees");
+            note_all();
+            options_.answers.set_unreachable(*unreachable_);
+        }
+    }
+    read_own();
+    if (const auto shown = options_.answers.take_changes()) options_.show(shown);
+}
+
+}  // namespace agent::connections

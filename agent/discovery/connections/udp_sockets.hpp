@@ -1,0 +1,24 @@
+#pragma once
+// Moves connected UDP sockets from an instance that has left their virtual address to another one.
+//
+// Fed by:  Hook, after it has written an address that UDP sockets use.
+// Thread:  that of the hook. It reads the descriptors of the programs.
+// Holds:   a socket stays where it is while its address has no instance.
+// Fails:   a socket that cannot be borrowed stays, too: see held_sockets.hpp.
+
+#include "agent/base/bpf/kernel.hpp"
+#include "agent/discovery/connections/slots.hpp"
+
+#include <map>
+#include <string>
+
+namespace agent::connections {
+
+using RedirectionsByAddress = std::map<net::Ipv4, const Redirection*>;
+
+// `origins` is the map of SocketOrigin.
+void move_udp_sockets(const std::string& cgroup,
+                      const bpf::Handle& origins,
+                      const RedirectionsByAddress& changed);
+
+}  // namespace agent::connections

@@ -1,0 +1,42 @@
+// Tested by: tests/system/virtual_test.py
+#include "http/roster/destinations.hpp"
+
+#include "agent/discovery/connections/targets.hpp"
+#include "http/server/catalog_view.hpp"
+#include "http/server/json.hpp"
+
+#include <boost/json.hpp>
+
+#include <cmath>
+
+namespace http {
+
+coord::Task<Response> get_destinations(Api& api, const Request& request) {
+    using agent::rights::Resource;
+    using Destinations = std::vector<agent::connections::Destination>;
+    json::array out;
+    const auto service = api.catalog.find_whole(request.parameter);
+    if (!service || request.principal->is_hidden(Resource::service, service->name))
+        co_return reply(request, out);
+    std::function<coord::Task<Destinations>()> work = [&api,
+                                                       service]() -> coord::Task<Destinations> {
+        co_return api.options.explain_destinations(*service);
+    };
+    const auto all = co_await api.agent.run<Destinations>(std::move(work), agent_patience);
+    if (!all) co_return refuse_late();
+    for (const auto& one : *all) {
+        if (request.principal->is_hidden(Resource::node, one.node)) continue;
+        const bool has_name = !one.name.empty();
+        out.emplace_back(json::object{{"Name", has_name ? one.name + ".virtual" : ""},
+                                      {"Node", text(one.node)},
+                                      {"ID", text(one.id)},
+                                      {"Address", text(one.address)},
+                                      {"Percent", has_name ? std::lround(100 * one.share) : 0},
+                                      {"Used", has_name && one.share > 0},
+                                      {"Unreachable", one.is_unreachable},
+                                      {"Why", text(one.why)}});
+    }
+    co_return reply(request, out);
+}
+
+}  // namespace http
