@@ -51,9 +51,14 @@ Health found_health(const Check& check) {
     return check.status.output.starts_with(tag_is_given) ? Health::passing : Health::critical;
 }
 
-bool is_role_of_one(std::string_view tag) {
+bool is_role(std::string_view tag) {
     const auto word = fold_case(tag);
     return word == "primary" || word == "master" || word == "leader";
+}
+
+bool may_have_tag_result(std::string_view octets) {
+    return octets.find(tag_is_given) != std::string_view::npos ||
+           octets.find(tag_is_withheld) != std::string_view::npos;
 }
 
 void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags) {

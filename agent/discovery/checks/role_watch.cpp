@@ -5,6 +5,7 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/model/shell_word.hpp"
+#include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
 
@@ -22,11 +23,6 @@
 namespace agent::checks {
 namespace {
 
-bool is_for_one(std::string_view tag) {
-    const auto word = fold_case(tag);
-    return word == "primary" || word == "master" || word == "leader";
-}
-
 // Returns what is wrong; empty if nothing is, or another host reports it.
 std::string find_role_fault(const catalog::ServiceView& service,
                             const std::string& tag,
@@ -34,7 +30,6 @@ std::string find_role_fault(const catalog::ServiceView& service,
     constexpr std::size_t named_max = 4;
     std::vector<std::string> holders;
     bool is_reporter = false;
-    bool is_undecided = false;
     for (const auto& instance : service.instances) {
         if (instance.hold != catalog::Hold::none) continue;
         const auto& record = instance.record;
@@ -43,12 +38,10 @@ std::string find_role_fault(const catalog::ServiceView& service,
         for (const auto& [check, status] : record.checks()) {
             if (!catalog::is_same_name(check.tag, tag)) continue;
             if (!std::exchange(is_reporter, true) && record.node() != here) return {};
-            is_undecided = is_undecided || status.output.empty();
         }
     }
     const auto count = holders.size();
-    if (!is_reporter || count == 1 || (count == 0 && is_undecided)) return {};
-    if (count == 0) return "no instance on any host has the tag " + tag;
+    if (!is_reporter || count <= 1) return {};
     holders.resize(std::min(count, named_max));
     return fmt::format("{} instances have the tag {}: {}", count, tag, fmt::join(holders, ", "));
 }
@@ -58,7 +51,7 @@ std::string find_role_fault(const catalog::ServiceView& service,
 void RoleWatch::update_checks(const std::set<std::string>& ids) {
     for (const auto& id : ids) {
         const auto check = registrar_.checks().get(id);
-        if (check && is_for_one(check->definition.tag))
+        if (check && is_role(check->definition.tag))
             roles_[id] = {check->definition.service_id, check->definition.tag};
         else
             roles_.erase(id);

@@ -1,11 +1,11 @@
 #pragma once
-// Notices that several instances, or none, have a tag that exactly one should have.
+// Notices that several instances have a tag that exactly one should have.
 //
 // Fed by:  Catalog, with the services that have an instance on this host.
 // Read by: `roster status`.
 // Thread:  agent.
 // Holds:   this concerns the tags `primary`, `master` and `leader`, if checks give them. Of the hosts
-//          with such a check, only the first reports it.
+//          with such a check, only the first reports it. Picture notices that no instance has the tag.
 
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/catalog.hpp"

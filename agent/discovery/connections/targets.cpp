@@ -160,7 +160,7 @@ UnwantedPeers TagHolders::take_former(const catalog::ServiceView& service,
     UnwantedPeers former;
     for (const auto& endpoint : before) {
         if (tagged.contains(endpoint)) continue;
-        if (is_role_of_one(tag) || untagged.contains(endpoint))
+        if (is_role(tag) || untagged.contains(endpoint))
             former.insert({endpoint, through});
         else if (stopping.contains(endpoint))
             holders_->insert(endpoint);
