@@ -69,7 +69,10 @@ Daemon::Daemon(const host::Environment& environment,
 
 void Daemon::add_commands(http::ServerOptions& options) {
     options.leave = [this] {
-        boost::asio::post(io_, [this] { stop("told to leave", host::Ending::leaves); });
+        boost::asio::post(io_, [this] {
+            if (!host::ServiceManager::is_present()) agent_.note_host_stays_up();
+            stop("told to leave", host::Ending::leaves);
+        });
     };
     options.restart = [this] {
         boost::asio::post(io_, [this] {
@@ -160,6 +163,10 @@ void Daemon::stop(const std::string& why, host::Ending ending) {
     stopping_since_ = now;
     coord::logger("agent").info(
         "stopping why=\"{}\" leave={}", why, ending == host::Ending::leaves);
+    // Without systemd, a signal does not tell whether the whole host is going down.
+    if (ending == host::Ending::leaves && host::ServiceManager::is_present() &&
+        !host::ServiceManager::is_shutdown())
+        agent_.note_host_stays_up();
     // Some units lack the settings of ours that restart the agent.
     replaces_itself_ = end_ == End::start_again && sockets_ &&
                        !host::ServiceManager::restarts_after(start_again_code);

@@ -82,11 +82,23 @@ void add_state(json::object& member,
     member["SinceMs"] = since_ms;
 }
 
-json::object encode_present(const agent::catalog::NodeView& node) {
+// Returns the first problem that its agent reports; empty: none. A drain is shown instead.
+std::string find_reported(const agent::NodeRecord& host, const Principal& who) {
+    if (host.drain || host.problems.empty()) return {};
+    constexpr auto service = agent::rights::Resource::service;
+    const agent::overview::Reader reader{
+        .sees_service = [&](std::string_view name) { return !who.is_hidden(service, name); },
+        .sees_all_services = who.sees_all(service)};
+    for (const auto& problem : filter_problems(host.problems, reader))
+        if (problem.severity == agent::Severity::problem) return problem.text;
+    return {};
+}
+
+json::object encode_present(const agent::catalog::NodeView& node, const Principal& who) {
     auto member = encode_member(node.record);
     const auto* check = agent::overview::find_worst(node.record.checks);
     if (check == nullptr)
-        add_state(member, "here");
+        add_state(member, "here", find_reported(node.record, who));
     else
         add_state(member, "ill", agent::catalog::describe(*check), node.modified_ms);
     return member;
@@ -229,7 +241,7 @@ coord::Task<Response> get_members(Api& api, const Request& request) {
         const auto& record = node->record;
         if (record.external || (wan && record.raft_id.empty())) continue;
         if (request.principal->is_hidden(agent::rights::Resource::node, name)) continue;
-        auto member = encode_present(*node);
+        auto member = encode_present(*node, *request.principal);
         if (wan) member["Name"] = name + "." + record.datacenter;
         out.emplace_back(std::move(member));
     }

@@ -44,7 +44,8 @@ json::object encode_line(const overview::Line& line) {
             {"UntilMs", line.until_ms},
             {"Problem", text(line.problem)},
             {"About", text(line.about)},
-            {"Next", text(line.next)}};
+            {"Next", text(line.next)},
+            {"Elsewhere", text(line.elsewhere)}};
 }
 
 json::array encode_lines(const std::vector<overview::Line>& lines) {

@@ -24,8 +24,9 @@ def roster(agent, *arguments):
     return subprocess.run([BINARY, *arguments, "--http-addr", f"127.0.0.1:{agent.http_port}"], capture_output=True, text=True, check=False)
 
 
-def role_problems(agent):
-    return [line["Why"] for line in json.loads(roster(agent, "status", "--json").stdout)["Wrong"] if line.get("Problem") == "role_unclear"]
+def role_problems(agent, sections=("Wrong",)):
+    status = json.loads(roster(agent, "status", "--json").stdout)
+    return [line["Why"] for section in sections for line in status[section] if line.get("Problem") == "role_unclear"]
 
 
 def override(name, node, tags):
@@ -90,7 +91,7 @@ class TwoAgents(unittest.TestCase):
         self.assertNotEqual(roster(self.second, "status").returncode, 0)
         self.redis(old, "replicaof", "127.0.0.1", str(new))
         server.kill()
-        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance on any host has the tag primary"])
+        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance in service has the tag primary"])
 
     def test_a_reported_check_gives_its_tag_over_a_restart_and_until_it_is_removed(self):
         def register(**check):
@@ -126,7 +127,7 @@ class TwoAgents(unittest.TestCase):
         self.second.kill()
         role.unlink()
         self.second.start()
-        wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance on any host has the tag primary"])
+        wait_until("status misses a primary", lambda: role_problems(self.second, ("Wrong", "OnPurpose")) == ["no instance in service has the tag primary"])
 
     def test_an_event_for_a_tag_reaches_the_host_that_has_it_now(self):
         def names(agent):

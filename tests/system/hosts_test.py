@@ -82,6 +82,20 @@ class AbsentHosts(BareHosts):
         first.roster("members", "revoke", fourth.name)
         self.await_states((first, second, third), {**states, fourth.name: "revoked"})
 
+    def test_a_host_that_stays_up_without_its_agent_is_a_problem_unless_it_was_drained(self):
+        server, client, drained = (host.start() for host in self.hosts[:3])
+        for host in (client, drained):
+            host.roster("join", server.invite())
+        self.await_states(self.hosts[:3], dict.fromkeys((host.name for host in self.hosts[:3]), "here"))
+        drained.roster("drain", "--all")
+
+        for host in (drained, client):
+            host.run("curl", "-fsS", "-X", "PUT", "127.0.0.1:8500/v1/agent/leave", check=True)
+
+        line = wait_until("it is a problem", lambda: self.find_line(server, "Wrong", client.name), 30, every=0.5)
+        self.assertEqual(line["Problem"], "agent_stopped")
+        self.assertEqual(self.find_line(server, "OnPurpose", drained.name)["UntilMs"], 0)
+
     def test_the_next_master_says_that_the_last_one_is_lost(self):
         first, second, third, fourth, fifth = self.start_cluster()
         states = dict.fromkeys((host.name for host in self.hosts), "here")

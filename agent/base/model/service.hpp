@@ -132,7 +132,8 @@ struct NodeRecord {
     std::string raft_id;  // of the core's server on this node, 16 hexadecimal digits; empty: none
     std::string raft_address;  // where the other servers reach it, as host:port
     bool external = false;
-    bool leaving = false;  // its agent has announced the end of its session
+    bool leaving = false;   // its agent has announced the end of its session
+    bool stays_up = false;  // with `leaving`: the host is neither shut down nor drained
     // Whether its agent reads /roster/drained. Agents of the first release do not.
     bool follows_drains = true;
     bool follows_asked = false;  // its agent knows only the services that the host asks for
@@ -235,6 +236,7 @@ constexpr auto fields_of(const NodeRecord*) {
         Field{&NodeRecord::raft_address, {.znode = "raftAddress"}},
         Field{&NodeRecord::external, {.znode = "external"}},
         Field{&NodeRecord::leaving, {.znode = "leaving"}},
+        Field{&NodeRecord::stays_up, {.znode = "staysUp"}, {.optional = true}},
         Field{&NodeRecord::conditions, {.znode = "conditions"}},
         Field{&NodeRecord::follows_asked, {.znode = "followsAsked"}},
         Field{&NodeRecord::virtual_range, {.znode = "virtualRange"}, {.optional = true}},

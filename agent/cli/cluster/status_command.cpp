@@ -25,7 +25,7 @@ std::string format_why(const Console& console, const JsonReader& line) {
     const auto host = line.text("Host");
     if (!instance.empty()) why += " (" + instance + (host.empty() ? "" : " on " + host) + ")";
     if (instance.empty() && line.text("Kind") == "service" && !line.text("Problem").empty() &&
-        !host.empty())
+        !host.empty() && !why.ends_with(" on " + host))
         why += " (on " + host + ")";
     return why + format_end(console, line.number("UntilMs"));
 }
@@ -34,6 +34,7 @@ Row row_of_line(const Console& console, const JsonReader& line) {
     const auto kind = line.text("Kind");
     const auto name = (kind == "host" || kind == "site" ? kind + " " : "") + line.text("Name");
     const auto level = line.text("Level");
+    const auto elsewhere = line.text("Elsewhere");
     const auto colour = level == "down" || level == "few" ? Colour::red : Colour::yellow;
     return {level == "off" ? name : paint(console, colour, name),
             kind != "service"
@@ -42,7 +43,7 @@ Row row_of_line(const Console& console, const JsonReader& line) {
                       std::to_string(std::max(line.number("Of"), line.number("Expected"))),
             format_why(console, line),
             format_since(console, line.number("SinceMs")),
-            or_dash(line.text("Next"))};
+            or_dash(elsewhere.empty() ? line.text("Next") : elsewhere)};
 }
 
 // A table of the lines that `key` lists; empty if there are none.

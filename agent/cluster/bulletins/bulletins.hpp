@@ -63,6 +63,7 @@ struct AbsentHost {
     std::vector<std::string> services = {};  // as last seen
     std::string version = {};                // of its agent
     bool was_server = false;
+    bool stays_up = false;  // its agent was stopped, but the host was neither shut down nor drained
 
     bool operator==(const AbsentHost&) const = default;
 };
@@ -222,6 +223,7 @@ constexpr auto fields_of(const AbsentHost*) {
         Field{&AbsentHost::services, {.znode = "services"}},
         Field{&AbsentHost::version, {.znode = "version"}},
         Field{&AbsentHost::was_server, {.znode = "server"}},
+        Field{&AbsentHost::stays_up, {.znode = "staysUp"}, {.optional = true}},
     };
 }
 constexpr auto fields_of(const HostsBulletin*) {

@@ -137,7 +137,7 @@ public:
     // counts as published from now on.
     std::optional<std::string> znode(const std::string& path);
     // Returns the content of the node's znode that announces the end of this agent's session.
-    [[nodiscard]] std::string farewell() const;
+    [[nodiscard]] std::string farewell(bool host_stays_up) const;
     // Confirms that an unwanted znode is gone.
     void confirm_gone(const std::string& path);
 

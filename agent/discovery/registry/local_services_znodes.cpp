@@ -207,9 +207,10 @@ Record Registrations::for_others(Record record) const {
     return record;
 }
 
-std::string Registrations::farewell() const {
+std::string Registrations::farewell(bool host_stays_up) const {
     auto leaving = for_others(node_);
     leaving.leaving = true;
+    leaving.stays_up = host_stays_up && !node_.drain;
     return encode(leaving);
 }
 

@@ -73,8 +73,10 @@ void Registrar::stop() {
 }
 
 coord::Task<bool> Registrar::withdraw() {
-    return state_->reconciler.withdraw(state_->registrations.farewell());
+    return state_->reconciler.withdraw(state_->registrations.farewell(state_->host_stays_up));
 }
+
+void Registrar::note_host_stays_up() { state_->host_stays_up = true; }
 
 void Registrar::on_session_state(coord::SessionState session) {
     state_->session = session;

@@ -77,6 +77,8 @@ public:
     // from disk. Returns whether there were any. Call it after stop() and before the session ends:
     // so others know that the host leaves and is not lost.
     coord::Task<bool> withdraw();
+    // Makes withdraw() tell the others that the host's programs go on without an agent.
+    void note_host_stays_up();
     // Call it with every state of the client's session. `expired` and a new `connected` register
     // everything again.
     void on_session_state(coord::SessionState state);

@@ -52,6 +52,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     expectations::FailureReports failures;
     coord::Changes tag_answers;
     bool is_shutting_down = false;
+    bool host_stays_up = false;
     std::chrono::steady_clock::time_point saved_at;
     bool drains_confirmed = true;
     coord::SessionState session = coord::SessionState::connecting;

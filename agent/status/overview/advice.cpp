@@ -21,19 +21,30 @@ bool can_run(const Terminal& terminal, const Core& core, const Line& line) {
     return true;
 }
 
-std::string choose_command(const Terminal& terminal, const Core& core, const Line& line) {
-    // A service without instances is not found.
-    if (line.next.starts_with("roster services ") && line.all == 0)
-        return "roster journal " + shell_argument(line.name);
-    if (can_run(terminal, core, line)) return line.next;
-    return terminal.lists_hosts ? "roster members" : "roster members " + shell_word(terminal.host);
+// Returns where a command that cannot run here does run; empty if it runs nowhere now.
+std::string advise_elsewhere(const Line& line) {
+    if (line.next.starts_with("roster servers")) return "on a server: " + line.next;
+    // That host may have advice of its own.
+    if (line.next.starts_with("roster members ")) return "on " + line.host + ": roster status";
+    return "";
+}
+
+void fit_line(const Terminal& terminal, const Core& core, Line& line) {
+    // A service without instances is not found, unless its name leads to another site.
+    if (line.subject == Subject::service && line.all == 0 && line.problem != is_not_reached &&
+        line.next.starts_with("roster services "))
+        line.next = "roster journal " + shell_argument(line.name);
+    if (can_run(terminal, core, line)) return;
+    if (line.elsewhere.empty()) line.elsewhere = advise_elsewhere(line);
+    line.next =
+        terminal.lists_hosts ? "roster members" : "roster members " + shell_word(terminal.host);
 }
 
 }  // namespace
 
 void fit_advice(const Terminal& terminal, Overview& overview) {
     for (auto* lines : {&overview.wrong, &overview.notices, &overview.on_purpose, &overview.soon})
-        for (auto& line : *lines) line.next = choose_command(terminal, overview.core, line);
+        for (auto& line : *lines) fit_line(terminal, overview.core, line);
 }
 
 }  // namespace agent::overview

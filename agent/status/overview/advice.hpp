@@ -19,7 +19,8 @@ struct Terminal {
     bool lists_hosts = true;  // its agent has all hosts, or gets them from a server
 };
 
-// Replaces each command that cannot run there by one that runs everywhere.
+// Replaces each command that cannot run there by one that runs everywhere. Line::elsewhere then
+// says where to go for the first one.
 void fit_advice(const Terminal& terminal, Overview& overview);
 
 }  // namespace agent::overview

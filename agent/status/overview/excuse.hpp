@@ -19,6 +19,7 @@ namespace agent::overview {
 
 inline constexpr std::chrono::seconds start_lasts_min{15};
 inline constexpr std::chrono::seconds transition_lasts_max{30};
+inline constexpr std::chrono::seconds agent_stop_lasts_max{10};  // on a host that stays up
 inline constexpr std::chrono::minutes reboot_lasts_max{10};
 
 struct Excuse {

@@ -7,26 +7,20 @@
 namespace agent::overview {
 namespace {
 
-constexpr std::size_t named_max = 3;
+bool lacks_role(const Line& line) {
+    return line.problem == role_is_unclear && line.level == Level::down;
+}
 
-// "a", "a and b", "a, b and 3 more". `all` also counts those for which the list had no room.
-std::string name_some(const std::vector<std::string>& names, std::size_t all = 0) {
-    all = std::max(all, names.size());
-    const auto named = std::min(all > named_max ? named_max - 1 : all, names.size());
-    std::string text;
-    for (std::size_t i = 0; i < named; ++i) {
-        const bool is_last = i + 1 == all;
-        text += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
-    }
-    if (named < all) text += " and " + std::to_string(all - named) + " more";
-    return text;
+bool has_own_sentence(const Line& line) {
+    return lacks_role(line) || line.problem == agent_is_stopped;
 }
 
 std::vector<std::string> names_of(const Overview& overview, Subject subject, Level level) {
     std::vector<std::string> names;
     std::set<std::string_view> known;
     for (const auto& line : overview.wrong)
-        if (line.subject == subject && line.level == level && known.insert(line.name).second)
+        if (line.subject == subject && line.level == level && !has_own_sentence(line) &&
+            known.insert(line.name).second)
             names.push_back(line.name);
     return names;
 }
@@ -43,12 +37,27 @@ std::string some_have(const std::vector<std::string>& names) {
     return name_some(names) + (names.size() == 1 ? " has" : " have");
 }
 
-std::string of_services(const Overview& overview, bool hides_services) {
+// "db has no primary"; empty if all roles are filled.
+std::string of_roles(const std::vector<Line>& lines) {
+    std::vector<std::string> names;
+    std::set<std::string> tags;
+    for (const auto& line : lines) {
+        if (!lacks_role(line)) continue;
+        names.push_back(line.name);
+        tags.insert(line.about.substr(0, line.about.find('.')));
+    }
+    if (names.empty()) return "";
+    return some_have(names) + " no " + (tags.size() == 1 ? *tags.begin() : "primary");
+}
+
+// For services that are out of service, wholly or for some clients. Empty if there are none.
+std::string of_outages(const Overview& overview) {
     const auto down = names_of(overview, Subject::service, Level::down);
     if (!down.empty())
         return name_some(down, overview.down) +
                (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
                " no instance in service.";
+    if (const auto roles = of_roles(overview.wrong); !roles.empty()) return roles + ".";
     if (const auto moved = names_with(overview, has_failed_over); !moved.empty())
         return some_have(moved) + " failed over to another site.";
     std::vector<std::string> harmed;
@@ -58,12 +67,20 @@ std::string of_services(const Overview& overview, bool hides_services) {
             known.insert(line.name).second)
             harmed.push_back(line.name);
     if (!harmed.empty()) return some_have(harmed) + " a problem.";
+    if (!names_with(overview, is_not_reached).empty())
+        return "Some hosts cannot reach all instances.";
     std::vector<std::string> planned;
     for (const auto& line : overview.on_purpose)
-        if (line.subject == Subject::service && line.level == Level::down)
+        if (line.subject == Subject::service && line.level == Level::down && !lacks_role(line))
             planned.push_back(line.name);
     if (!planned.empty())
         return some_have(planned) + " no instance in service, because of planned work or a start.";
+    const auto roles = of_roles(overview.on_purpose);
+    return roles.empty() ? "" : roles + ", because of planned work, a switch or a start.";
+}
+
+std::string of_services(const Overview& overview, bool hides_services) {
+    if (auto text = of_outages(overview); !text.empty()) return text;
     const auto ill = overview.few + overview.trouble;
     const auto line =
         std::find_if(overview.wrong.begin(), overview.wrong.end(), [](const auto& each) {
@@ -91,6 +108,8 @@ std::string of_hosts(const Overview& overview) {
     std::string text;
     if (!absent.empty())
         text += " " + name_some(absent) + (absent.size() == 1 ? " is" : " are") + " missing.";
+    if (const auto stopped = names_with(overview, agent_is_stopped); !stopped.empty())
+        text += " " + some_have(stopped) + " no running agent.";
     if (!ill.empty())
         text += " " + name_some(ill) + (ill.size() == 1 ? " has" : " have") + " a problem.";
     return text;
@@ -126,6 +145,19 @@ std::string of_core(const Core& core) {
 }
 
 }  // namespace
+
+std::string name_some(const std::vector<std::string>& names, std::size_t all) {
+    constexpr std::size_t named_max = 3;
+    all = std::max(all, names.size());
+    const auto named = std::min(all > named_max ? named_max - 1 : all, names.size());
+    std::string text;
+    for (std::size_t i = 0; i < named; ++i) {
+        const bool is_last = i + 1 == all;
+        text += (i == 0 ? "" : is_last ? " and " : ", ") + names[i];
+    }
+    if (named < all) text += " and " + std::to_string(all - named) + " more";
+    return text;
+}
 
 std::string headline(const Overview& overview, bool hides_services) {
     return of_services(overview, hides_services) + of_hosts(overview) + of_sites(overview) +

@@ -49,6 +49,7 @@ judge_absent(HostRecord record, const SeenHost* last, Judged judged, std::int64_
         return std::nullopt;
     record.state = state;
     record.since_ms = now_ms;
+    record.stays_up = last != nullptr && last->stays_up;
     if (was_here && last != nullptr) record.services = last->services;
     record.services.resize(std::min(record.services.size(), services_named_max));
     return record;
@@ -108,7 +109,8 @@ bulletins::HostsBulletin list_absent(const HostRecords& known, const SeenHosts& 
                                    record.since_ms,
                                    record.services,
                                    record.version,
-                                   record.is_server});
+                                   record.is_server,
+                                   record.state == Presence::stopped && record.stays_up});
     }
     auto& absent = bulletin.absent;
     std::sort(absent.begin(), absent.end(), [](const auto& a, const auto& b) {

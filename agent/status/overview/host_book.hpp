@@ -42,6 +42,7 @@ struct HostRecord {
     std::vector<std::string> services = {};  // if it is gone: as last seen
     bool is_server = false;
     bool is_sidecar = false;
+    bool stays_up = false;  // as in AbsentHost
 
     bool operator==(const HostRecord&) const = default;
 };
@@ -55,6 +56,7 @@ constexpr auto fields_of(const HostRecord*) {
         Field{&HostRecord::services, {.znode = "services"}},
         Field{&HostRecord::is_server, {.znode = "server"}},
         Field{&HostRecord::is_sidecar, {.znode = "sidecar"}, {.optional = true}},
+        Field{&HostRecord::stays_up, {.znode = "staysUp"}, {.optional = true}},
     };
 }
 std::string encode(const HostRecord& record);
@@ -70,6 +72,7 @@ struct SeenHost {
     std::vector<std::string> services = {};
     bool is_server = false;
     bool is_sidecar = false;
+    bool stays_up = false;
 };
 
 using HostRecords = std::map<std::string, HostRecord, std::less<>>;  // by node

@@ -15,6 +15,7 @@ void HostSightings::see(const NodeRecord& record) {
     host.is_server = !record.raft_id.empty();
     host.is_sidecar = record.is_sidecar;
     host.is_leaving = record.leaving;
+    host.stays_up = record.stays_up;
     if (record.leaving) {
         parting_.insert(record.name);
     } else {

@@ -13,6 +13,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -30,6 +31,22 @@ constexpr std::array<std::string_view, 4> words(Subject) {
 inline constexpr const char* site_is_stale = "site_stale";
 inline constexpr const char* site_is_lost = "site_lost";
 inline constexpr const char* has_failed_over = "failed_over";
+inline constexpr const char* role_is_unclear = "role_unclear";
+inline constexpr const char* is_not_reached = "instance_unreachable";
+inline constexpr const char* agent_is_stopped = "agent_stopped";
+
+// The rights of a reader. An empty function allows everything.
+struct Reader {
+    std::function<bool(std::string_view)> sees_service = {};
+    std::function<bool(std::string_view)> sees_host = {};
+    bool sees_core = true;
+    bool is_here = true;  // it runs its commands on this agent's host
+    bool sees_all_services = true;
+};
+
+inline bool sees(const std::function<bool(std::string_view)>& may, std::string_view name) {
+    return !may || may(name);
+}
 
 struct Line {
     Subject subject{};
@@ -51,6 +68,8 @@ struct Line {
     bool is_under_way =
         false;  // planned work goes on, or the instance has not passed since its start
     bool has_failed_start = false;  // the instance has started, and cannot be reached
+    // Better advice than `next`, for another host: "on host1: roster services web".
+    std::string elsewhere = {};
 };
 
 struct Core {

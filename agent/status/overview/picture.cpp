@@ -7,6 +7,8 @@
 #include "agent/status/overview/majority.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <cstdlib>
 #include <tuple>
 #include <utility>
 
@@ -61,6 +63,20 @@ Line line_of(const bulletins::AbsentHost& host) {
             .next = "roster members"};
 }
 
+// For a host that runs without its agent. Returns whether that has become a problem.
+bool describe_stop(const bulletins::AbsentHost& host, std::int64_t now_ms, Line& line) {
+    constexpr auto lasts_ms = std::chrono::milliseconds(agent_stop_lasts_max).count();
+    if (std::abs(now_ms - host.since_ms) < lasts_ms) {
+        line.until_ms = host.since_ms + lasts_ms;
+        return false;
+    }
+    line.why = "its agent was stopped, so its programs cannot look up services; if that is "
+               "intended, run 'roster members forget' for it on a server";
+    line.problem = agent_is_stopped;
+    line.elsewhere = "on " + host.node + ": systemctl start roster";
+    return true;
+}
+
 // How well a finding fits a line; 0: it is about something else.
 int closeness(const Line& line, const bulletins::Finding& finding) {
     const bool is_summary = finding.hosts > 1;
@@ -78,6 +94,7 @@ int closeness(const Line& line, const bulletins::Finding& finding) {
     if (!finding.service.empty()) return 0;
     // A host that is here may have several problems, each with its own line.
     if (line.level != Level::down) return line.name == finding.host && line.why == finding.cause;
+    if (line.problem == agent_is_stopped) return 0;
     return line.name == finding.host ? 2 : is_summary ? 1 : 0;
 }
 
@@ -100,10 +117,6 @@ void take_excuse(Line& line, Excuse excuse) {
     line.why = std::move(excuse.why);
     line.until_ms = excuse.end_ms();
     line.is_under_way = true;
-}
-
-bool sees(const std::function<bool(std::string_view)>& may, std::string_view name) {
-    return !may || may(name);
 }
 
 }  // namespace
@@ -129,30 +142,45 @@ const Check* find_worst(const std::vector<Check>& checks) {
     return worst == checks.end() || worst->status.health == Health::passing ? nullptr : &*worst;
 }
 
+void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
+    const auto& name = change.either().name;
+    const auto after = narrow(change.after, catalog::Scope::home);
+    if (after == narrow(change.before, catalog::Scope::home)) return;
+    auto& service = services_[name];
+    auto& spellings = service.spellings;
+    std::erase_if(spellings, [&](const auto& view) { return view->name == name; });
+    if (after && !after->instances.empty())
+        spellings.insert(std::ranges::lower_bound(spellings, name, {}, &catalog::ServiceView::name),
+                         after);
+    if (!spellings.empty()) {
+        const bool is_new = std::exchange(service.view, catalog::unite(spellings)) == nullptr;
+        changed_.insert(name);
+        given_up_.erase(name);
+        if (is_new && has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
+        return;
+    }
+    const auto held = catalog::instances_of(service.view.get()).held();
+    if (!held.empty() && given_up_.size() < MissedServices::wrong_max)
+        given_up_[name] = {std::string(held.front().record.node()), now_ms_};
+    services_.erase(name);
+    noted_.erase(name);
+    nameless_.erase(name);
+    changed_.erase(name);
+}
+
 void Picture::apply(const catalog::Publication& publication) {
+    pass_time();
     is_connected_ = publication.connected && publication.synced;
     sites_.apply(publication);
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
-        const auto after = narrow(change.after, catalog::Scope::home);
-        if (after == narrow(change.before, catalog::Scope::home)) continue;
-        auto& service = services_[name];
-        auto& spellings = service.spellings;
-        std::erase_if(spellings, [&](const auto& view) { return view->name == name; });
-        if (after && !after->instances.empty())
-            spellings.insert(
-                std::ranges::lower_bound(spellings, name, {}, &catalog::ServiceView::name), after);
-        if (!spellings.empty()) {
-            const bool is_new = std::exchange(service.view, catalog::unite(spellings)) == nullptr;
-            changed_.insert(name);
-            if (is_new && has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
-        } else {
-            services_.erase(name);
-            noted_.erase(name);
-            nameless_.erase(name);
-            changed_.erase(name);
-        }
+        apply_home(change);
+        const auto home = services_.find(name);
+        roles_.apply(change,
+                     home == services_.end() ? nullptr : home->second.view.get(),
+                     question_,
+                     now_ms_);
     }
     for (const auto& [before, after] : publication.nodes) {
         const auto& name = (after ? after : before)->record.name;
@@ -160,7 +188,13 @@ void Picture::apply(const catalog::Publication& publication) {
             hosts_[name] = after;
         else
             hosts_.erase(name);
+        if (name != own_.node) unreached_.put(name, after ? after->record.problems : Problems());
     }
+}
+
+void Picture::apply(OwnState own) {
+    own_ = std::move(own);
+    unreached_.put(own_.node, own_.problems);
 }
 
 bool Picture::apply(const expectations::Expectations& expectations) {
@@ -248,6 +282,69 @@ void Picture::add_missed(const Reader& reader, std::size_t lines_max, Overview& 
     for (auto& line : lines.notices) to.notices.push_back(std::move(line));
 }
 
+// The master may still hold the instances, or not know of their loss yet. Its record comes first.
+void Picture::add_given_up(const Reader& reader, Overview& to) {
+    constexpr std::int64_t lasts_ms = std::chrono::milliseconds(std::chrono::minutes(10)).count();
+    std::erase_if(given_up_, [&](const auto& one) {
+        return hosts_.contains(one.second.host) || now_ms_ >= one.second.since_ms + lasts_ms;
+    });
+    for (const auto& [name, loss] : given_up_) {
+        const auto& record = expected_.find(name);
+        if (record.number() || record.is_missed() || sites_.judges(name) ||
+            !sees(reader.sees_service, name))
+            continue;
+        auto line = line_of(name, ServiceSum{.level = Level::down, .expected = 1});
+        line.why = "its host was lost, and this host no longer holds its instance";
+        line.since_ms = loss.since_ms;
+        if (sees(reader.sees_host, loss.host)) line.host = loss.host;
+        to.wrong.push_back(std::move(line));
+        ++to.services;
+        ++to.down;
+        await_deadline(loss.since_ms + lasts_ms);
+    }
+}
+
+// An instance that some hosts cannot reach does not count as serving.
+void Picture::add_unreached(const Reader& reader, Overview& to) const {
+    for (const auto& name : unreached_.services()) {
+        auto lines = unreached_.find(name, reader, own_.node);
+        const auto service = services_.find(name);
+        const auto sum = service == services_.end() ? ServiceSum() : service->second.sum;
+        if (!lines.empty() && sum.all > 0 && sum.level == Level::well) ++to.trouble;
+        const auto is_in_service = [&](const Line& line) {
+            return sum.serving > 0 &&
+                   std::ranges::any_of(
+                       service->second.view->instances.on_node(line.about),
+                       [&](const auto& one) { return is_in(judge(one, question_)); });
+        };
+        const auto out = static_cast<std::size_t>(std::ranges::count_if(lines, is_in_service));
+        for (auto& line : lines) {
+            line.serving = sum.serving - std::min(out, sum.serving);
+            line.all = sum.all;
+            to.wrong.push_back(std::move(line));
+        }
+    }
+}
+
+void Picture::add_roles(const Reader& reader, Overview& to) const {
+    // Agents of release 0.4.0 report a missing role themselves, without any patience.
+    std::erase_if(to.wrong, [&](const Line& line) {
+        return line.problem == role_is_unclear && roles_.all().contains(line.name);
+    });
+    for (const auto& [name, role] : roles_.all()) {
+        const auto& service = services_.at(name);
+        const auto& sum = service.sum;
+        // A service without any instance in service has a line that says so.
+        if (sum.serving == 0 || !sees(reader.sees_service, name)) continue;
+        auto line = describe_missing(service.view->name, role, sum);
+        const auto until_ms =
+            excuse_missing(role, sum, planned_.find_service(name, now_ms_), now_ms_);
+        line.until_ms = until_ms.value_or(0);
+        if (!until_ms && sum.level == Level::well && !unreached_.has(name)) ++to.trouble;
+        (until_ms ? to.on_purpose : to.wrong).push_back(std::move(line));
+    }
+}
+
 void Picture::add_hosts(const Reader& reader, Overview& to) const {
     for (const auto& [name, host] : hosts_) {
         if (!sees(reader.sees_host, name)) continue;
@@ -276,7 +373,9 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
         ++to.absent;
         const bool is_on_purpose =
             absent.why == bulletins::Absence::stopped || absent.why == bulletins::Absence::revoked;
-        (is_on_purpose ? to.on_purpose : to.wrong).push_back(line_of(absent));
+        auto line = line_of(absent);
+        const bool is_overdue = absent.stays_up && describe_stop(absent, now_ms_, line);
+        (is_on_purpose && !is_overdue ? to.on_purpose : to.wrong).push_back(std::move(line));
     }
 }
 
@@ -286,6 +385,7 @@ void Picture::add_problems(const Reader& reader,
                            const Problems& problems,
                            Overview& to) const {
     for (const auto& problem : filter_problems(problems, reader)) {
+        if (problem.name == is_not_reached) continue;  // See add_unreached().
         auto line = line_of(host, problem.text, problem.since_ms);
         if (problem.name == gate::waits_at_gate) line.level = Level::off;
         line.problem = problem.name;
@@ -424,6 +524,7 @@ void Picture::move_planned(const Reader& reader, Overview& to) const {
         const auto* reboot = is_absent ? planned_.find_reboot(line.name, now_ms_) : nullptr;
         if (reboot != nullptr) {
             take_excuse(line, excuse_of(*reboot));
+            line.elsewhere.clear();
         } else if (line.subject != Subject::service || !excuse_service(line, gone)) {
             to.wrong.push_back(std::move(line));
             continue;
@@ -554,15 +655,18 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     Overview overview;
     add_services(reader, overview);
     add_missed(reader, lines_max, overview);
+    add_given_up(reader, overview);
     sites_.lower_levels(overview);
     add_hosts(reader, overview);
     add_own_host(reader, overview);
+    add_unreached(reader, overview);
     add_nameless(reader, overview);
     add_core(reader, overview);
     move_planned(reader, overview);
     add_drains(reader, overview);
     add_permits(reader, overview);
     add_sites(reader, lines_max, overview);
+    add_roles(reader, overview);
     for (const auto& line : overview.on_purpose) await_deadline(line.until_ms);
     for (const auto& line : overview.wrong)
         ++overview.problems.at(static_cast<std::size_t>(line.subject));
@@ -576,7 +680,7 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
 
 bool Picture::is_well(std::string_view service) {
     sum_up_changed();
-    return !noted_.contains(service);
+    return !noted_.contains(service) && !roles_.all().contains(service) && !unreached_.has(service);
 }
 
 std::optional<Line> Picture::find(const std::string& service, const Reader& reader) {
@@ -585,7 +689,15 @@ std::optional<Line> Picture::find(const std::string& service, const Reader& read
     if (found == services_.end()) return std::nullopt;
     auto line = line_of(found->second.view->name, found->second.sum);
     if (!sees(reader.sees_host, line.host)) line.host.clear();
-    return line;
+    auto others = unreached_.find(service, reader, own_.node);
+    if (const auto role = roles_.all().find(service); role != roles_.all().end())
+        others = {describe_missing(line.name, role->second, found->second.sum)};
+    if (others.empty() || others.front().level <= line.level) return line;
+    auto& worse = others.front();
+    worse.serving = line.serving;
+    worse.all = line.all;
+    worse.expected = line.expected;
+    return std::move(worse);
 }
 
 }  // namespace agent::overview

@@ -13,9 +13,11 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/status/overview/excuse.hpp"
 #include "agent/status/overview/missed_services.hpp"
+#include "agent/status/overview/missing_roles.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
 #include "agent/status/overview/site_lines.hpp"
+#include "agent/status/overview/unreached_instances.hpp"
 
 #include <cstddef>
 #include <functional>
@@ -28,15 +30,6 @@
 #include <vector>
 
 namespace agent::overview {
-
-// The rights of a reader. An empty function allows everything.
-struct Reader {
-    std::function<bool(std::string_view)> sees_service = {};
-    std::function<bool(std::string_view)> sees_host = {};
-    bool sees_core = true;
-    bool is_here = true;  // it runs its commands on this agent's host
-    bool sees_all_services = true;
-};
 
 // Returns the problems of a host without what may name a service that is hidden from the reader.
 Problems filter_problems(Problems problems, const Reader& reader);
@@ -61,13 +54,14 @@ public:
     // Returns whether that may change the overview.
     bool apply(const expectations::Expectations& expectations);
     void apply(bulletins::Bulletins bulletins) { bulletins_ = std::move(bulletins); }
-    void apply(OwnState own) { own_ = std::move(own); }
+    void apply(OwnState own);
     void apply(gate::PlannedWork planned);
     // Returns whether an excuse has ended since the last call, so that the picture has changed.
     bool take_deadline();
 
     [[nodiscard]] Overview look(const Reader& reader = {}, std::size_t lines_max = list_max);
-    // Whether a service that has instances has enough of them, and all are well.
+    // Whether a service that has instances has enough of them, all are well and within reach, and
+    // its roles are filled.
     [[nodiscard]] bool is_well(std::string_view service);
     // One service, also if it is well; nothing if it has no instances.
     [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
@@ -91,6 +85,13 @@ private:
     };
     using GoneServices = std::map<std::string, Gone>;  // by their names in lower case
 
+    // A service whose last instances this agent has held, and holds no longer.
+    struct GivenUp {
+        std::string host;
+        std::int64_t since_ms = 0;
+    };
+
+    void apply_home(const catalog::Change<catalog::ServiceView>& change);
     void pass_time();
     void await_deadline(std::int64_t until_ms);
     void sum_up_changed();
@@ -103,6 +104,9 @@ private:
                                              const gate::Permit& permit) const;
     void add_services(const Reader& reader, Overview& to) const;
     void add_missed(const Reader& reader, std::size_t lines_max, Overview& to) const;
+    void add_given_up(const Reader& reader, Overview& to);
+    void add_unreached(const Reader& reader, Overview& to) const;
+    void add_roles(const Reader& reader, Overview& to) const;
     void add_hosts(const Reader& reader, Overview& to) const;
     void add_problems(const Reader& reader,
                       const std::string& host,
@@ -127,6 +131,9 @@ private:
     std::set<std::string, catalog::FoldedOrder> changed_;  // services to sum up
     std::set<std::string, catalog::FoldedOrder> noted_;    // services that are not well
     MissedServices expected_;
+    std::map<std::string, GivenUp, catalog::FoldedOrder> given_up_;
+    MissingRoles roles_;
+    UnreachedInstances unreached_;
     SiteLines sites_;
     std::set<std::string, catalog::FoldedOrder> nameless_;  // services that DNS cannot answer for
     bulletins::Bulletins bulletins_;

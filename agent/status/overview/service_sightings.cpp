@@ -51,6 +51,11 @@ void ServiceSightings::apply(const catalog::Publication& publication, std::int64
             auto& end = ends_[name] = {
                 std::move(last.mapped()), now_ms, static_cast<std::int64_t>(publication.index)};
             explain(end);
+            // A deregistration of the last living instance does not undo the loss of the held ones.
+            const auto& held = catalog::instances_of(change.after.get());
+            if (held.empty() || !end.loss.empty()) continue;
+            end.host = held.front().record.node();
+            end.loss = "its host was lost";
         }
     }
     is_current_ = publication.synced && publication.connected;

@@ -50,13 +50,15 @@ Worst describe(const InstanceView& instance) {
             .is_of_host = is_off(instance) && !instance.record.drain()};
 }
 
-// Instances that are well always serve. The metadata is expensive to read, and decides only if
-// nothing serves otherwise.
+// Instances that are well always serve, and critical ones never do, even if dns-none-healthy keeps
+// them in the answers. The metadata is expensive to read, and decides only if nothing else serves.
 std::size_t
 count_serving(std::vector<Choice>& unwell, std::size_t well, const catalog::Question& question) {
     const auto count = [&] {
         select(unwell, question);
-        const auto serves = [](const auto& each) { return is_in(each.rule); };
+        const auto serves = [](const auto& each) {
+            return is_in(each.rule) && each.instance->health != Health::critical;
+        };
         return well + static_cast<std::size_t>(std::ranges::count_if(unwell, serves));
     };
     if (const auto serving = count(); serving > 0) return serving;

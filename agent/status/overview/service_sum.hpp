@@ -4,8 +4,8 @@
 // Fed by:  the catalog's views.
 // Read by: Picture.
 // Thread:  any; a pure function.
-// Holds:   an instance serves if it is in the answers. DNS answers and HTTP lists use the same
-//          select().
+// Holds:   an instance serves if it is in the answers and is not critical. DNS answers and HTTP
+//          lists use the same select().
 
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"

@@ -31,6 +31,13 @@ TEST(StatusCommand, shows_what_is_wrong_and_what_is_off_on_purpose) {
     EXPECT_EQ(ran.out.find('\x1b'), std::string::npos) << "a reason must not steer the terminal";
 }
 
+TEST(StatusCommand, prefers_the_advice_for_another_host) {
+    const auto ran = status(200, R"({"Wrong":[{"Kind":"host","Name":"b","Next":"roster members",
+"Elsewhere":"on b: roster status"}]})");
+
+    EXPECT_NE(ran.out.find("on b: roster status"), std::string::npos) << ran.out;
+}
+
 TEST(StatusCommand, does_not_watch_what_is_no_stream_of_an_agent) {
     for (const auto& reply : {tests::FakeReply{200, "{}"},
                               tests::FakeReply{200, "event: overview\ndata: [\n\n"},

@@ -46,6 +46,7 @@ TEST_F(RegistrarTest, takes_its_services_out_before_its_node_when_it_leaves) {
     EXPECT_FALSE(agent.read("/services/db/db-1@host1"));
     const auto node = decode_node(agent.read("/roster/nodes/host1").value().data);
     EXPECT_TRUE(node.value.value().leaving);
+    EXPECT_FALSE(node.value.value().stays_up);
     EXPECT_NE(file_text().find("web-1"), std::string::npos) << "the next start needs it";
 }
 

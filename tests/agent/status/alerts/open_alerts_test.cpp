@@ -83,6 +83,24 @@ TEST_F(OpenAlertsTest, a_service_that_goes_down_is_told_at_once_though_it_was_il
     EXPECT_EQ(pass(60), News{"-web/1@host1 #2"});
 }
 
+TEST_F(OpenAlertsTest, an_unreachable_host_has_one_alert_whatever_its_clients_miss) {
+    const auto unreached = [](Subject subject, const std::string& name) {
+        return Line{.subject = subject,
+                    .name = name,
+                    .host = "host7",
+                    .problem = overview::is_not_reached,
+                    .about = "host7"};
+    };
+    seen.wrong = {unreached(Subject::service, "web"), unreached(Subject::service, "db")};
+    EXPECT_EQ(pass(40).size(), 1U);
+
+    seen.wrong = {unreached(Subject::host, "host1")};
+    change_master();
+    EXPECT_EQ(pass(100), News{});
+    seen.wrong.clear();
+    EXPECT_EQ(pass(20).size(), 1U);
+}
+
 TEST_F(OpenAlertsTest, notices_and_planned_work_are_silent) {
     seen.notices = {missed_service("a")};
     seen.soon = {missed_service("b")};

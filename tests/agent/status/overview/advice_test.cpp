@@ -29,6 +29,20 @@ TEST(Advice, a_service_without_instances_is_looked_up_in_the_journal) {
     EXPECT_EQ(overview.wrong[1].next, "roster journal -- -db");
 }
 
+TEST(Advice, a_command_that_cannot_run_here_is_advised_for_another_host) {
+    Overview overview;
+    overview.wrong = {
+        {.subject = Subject::host, .name = "b", .host = "b", .next = "roster members b"},
+        {.subject = Subject::core, .name = "core", .next = "roster servers"},
+        {.subject = Subject::host, .name = "a", .next = "roster services web"}};
+
+    fit_advice({.host = "a"}, overview);
+
+    EXPECT_EQ(overview.wrong[0].elsewhere, "on b: roster status");
+    EXPECT_EQ(overview.wrong[1].elsewhere, "on a server: roster servers");
+    EXPECT_EQ(overview.wrong[2].next, "roster services web");
+}
+
 TEST(Advice, another_host_can_be_asked_only_with_an_authority_and_writes) {
     const std::string ask = "roster members host2";
     EXPECT_TRUE(keeps_advice(ask, {.host = "host2"}, {}));

@@ -139,6 +139,35 @@ TEST_F(ExcuseTest, a_host_may_be_away_for_its_reboot) {
     EXPECT_FALSE(picture.look().is_well());
 }
 
+TEST_F(ExcuseTest, a_host_that_stays_up_may_lack_its_agent_only_for_a_moment) {
+    bulletins::Bulletins told;
+    told.hosts.absent = {{.node = "up", .why = bulletins::Absence::stopped, .stays_up = true},
+                         {.node = "off", .why = bulletins::Absence::stopped}};
+    picture.apply(told);
+    show({good});
+    EXPECT_TRUE(picture.look().is_well());
+
+    now_ms = std::chrono::milliseconds(agent_stop_lasts_max).count();
+    EXPECT_TRUE(picture.take_deadline());
+    const auto overview = picture.look();
+    ASSERT_EQ(overview.wrong.size(), 1U);
+    EXPECT_EQ(overview.wrong[0].name, "up");
+    EXPECT_EQ(overview.wrong[0].problem, agent_is_stopped);
+}
+
+TEST_F(ExcuseTest, a_service_that_this_host_has_given_up_is_named_until_its_host_is_back) {
+    const auto lost = support::make_node("host2", "10.0.0.2");
+    show({{.node = lost, .hold = catalog::Hold::last}});
+    show(std::vector<support::Instance>());
+    EXPECT_EQ(picture.look().wrong.at(0).level, Level::down);
+    EXPECT_EQ(picture.look().down, 1U);
+
+    auto step = support::publication(6);
+    step.nodes = {{.after = lost}};
+    picture.apply(step);
+    EXPECT_TRUE(picture.look().is_well());
+}
+
 TEST_F(ExcuseTest, a_start_lasts_as_long_as_the_checks_say) {
     Check check;
     check.definition.kind = CheckKind::tcp;

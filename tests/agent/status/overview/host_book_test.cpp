@@ -35,6 +35,17 @@ TEST(HostBook, a_host_that_went_is_lost_unless_it_said_so) {
         << "it may still connect";
 }
 
+TEST(HostBook, tells_that_a_host_runs_without_its_agent) {
+    auto leaving = seen;
+    leaving.is_leaving = leaving.stays_up = true;
+
+    const auto record = review({{"a", present}}, {}, {{"a", leaving}}, Judged::all, now).at("a");
+
+    const auto read = decode_host(encode(record.value())).value.value();
+    EXPECT_TRUE(list_absent({{"a", read}}, {}).absent.at(0).stays_up);
+    EXPECT_FALSE(review({{"a", read}}, {{"a", seen}}, {}, Judged::all, now).at("a")->stays_up);
+}
+
 TEST(HostBook, a_host_that_comes_back_is_here_again) {
     HostRecord lost = present;
     lost.state = Presence::lost;

@@ -72,6 +72,17 @@ TEST_F(ServiceSightingsTest, a_held_instance_is_lost_too) {
     EXPECT_TRUE(is_lost());
 }
 
+TEST_F(ServiceSightingsTest, a_held_instance_is_lost_though_the_last_living_one_is_deregistered) {
+    const support::Instance held{.node = support::make_node("b", ""), .hold = catalog::Hold::many};
+    auto step = support::publication(7);
+    step.services = {{.after = support::make_service("web", {{.node = host}, held})}};
+    sightings.apply(step, 2000);
+    step.services = {{.after = support::make_service("web", {held})}};
+    sightings.apply(step, 3000);
+
+    EXPECT_TRUE(is_lost());
+}
+
 TEST_F(ServiceSightingsTest, the_record_says_that_the_last_but_one_was_lost_until_another_comes) {
     const auto other = support::make_node("b", "10.0.0.2");
     expectations::Expectation record;

@@ -42,14 +42,17 @@ TEST(ServiceSum, counts_what_is_in_an_answer) {
     EXPECT_EQ(sum.all, 5U);
 }
 
-TEST(ServiceSum, all_serve_if_none_is_healthy_and_they_ask_for_that) {
+TEST(ServiceSum, failed_instances_do_not_serve_though_they_stay_in_the_answers) {
     Instance open = failing;
     open.meta = {{"dns-none-healthy", "all"}};
 
     const auto sum = sum_of({open, failing});
 
-    EXPECT_EQ(sum.serving, 2U);
-    EXPECT_EQ(sum.level, Level::trouble);
+    EXPECT_EQ(sum.serving, 0U);
+    EXPECT_EQ(sum.level, Level::down);
+    const auto strict =
+        sum_up(*support::make_service("web", {open, warning}), {.worst = Health::passing});
+    EXPECT_EQ(strict.serving, 1U) << "one that only warns is answered, and works";
 }
 
 TEST(ServiceSum, names_the_worst_instance_that_failed_first) {
@@ -70,8 +73,10 @@ TEST(ServiceSum, counts_as_many_as_select_chooses_after_random_changes) {
     support::RandomService web(8, 70);
     for (int step = 0; step < 1000; ++step) {
         web.change();
-        const auto chosen = std::ranges::count_if(select(*web.view(), question),
-                                                  [](const auto& one) { return is_in(one.rule); });
+        const auto chosen =
+            std::ranges::count_if(select(*web.view(), question), [](const auto& one) {
+                return is_in(one.rule) && one.instance->health != Health::critical;
+            });
         ASSERT_EQ(sum_up(*web.view(), question).serving, static_cast<std::size_t>(chosen)) << step;
     }
 }

@@ -1,0 +1,124 @@
+#include "agent/status/overview/missing_roles.hpp"
+
+#include "agent/base/model/check.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/model/shell_word.hpp"
+#include "agent/base/model/tag_check.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/gate/permit.hpp"
+#include "agent/status/overview/excuse.hpp"
+#include "agent/status/overview/overview.hpp"
+#include "agent/status/overview/service_sum.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace agent::overview {
+namespace {
+
+// `all_sites` may be null.
+bool is_role_served(const catalog::ServiceView& home,
+                    const catalog::ServiceView* all_sites,
+                    const catalog::Question& question) {
+    const auto serves_here = [&](const auto& one) { return is_in(judge(one, question)); };
+    if (std::ranges::any_of(home.instances, serves_here)) return true;
+    if (all_sites == nullptr || !all_sites->abroad) return false;
+    return std::ranges::any_of(select(*all_sites, question), [](const auto& choice) {
+        return is_in(choice.rule) && choice.instance->health != Health::critical;
+    });
+}
+
+// Returns nothing if no check decides about the tag any more.
+std::optional<MissingRole>
+examine_role(const catalog::ServiceView& home, const std::string& tag, std::int64_t lost_ms) {
+    using std::chrono::milliseconds;
+    constexpr milliseconds interval_max = std::chrono::seconds(30);
+    constexpr milliseconds published_within = std::chrono::seconds(3);
+    MissingRole role{.tag = tag};
+    std::optional<std::int64_t> oldest_ms;  // of the instances that could get the role
+    milliseconds move_lasts{0};
+    milliseconds start_lasts = start_lasts_min;
+    for (const auto& instance : home.instances) {
+        if (catalog::has_tag(instance, tag)) {
+            role.has_holder = true;
+            role.is_drained = role.is_drained || instance.draining || instance.maintenance;
+        }
+        for (const auto& [check, status] : instance.record.checks()) {
+            if (!catalog::is_same_name(check.tag, tag)) continue;
+            oldest_ms = std::min(oldest_ms.value_or(instance.since_ms), instance.since_ms);
+            move_lasts =
+                std::max(move_lasts, std::min(check.interval, interval_max) + published_within);
+            start_lasts = std::max(start_lasts, check.start_period + move_lasts);
+        }
+    }
+    if (!oldest_ms) return std::nullopt;
+    role.since_ms = lost_ms != 0 ? lost_ms : *oldest_ms;
+    role.due_ms =
+        lost_ms > *oldest_ms ? lost_ms + move_lasts.count() : *oldest_ms + start_lasts.count();
+    return role;
+}
+
+}  // namespace
+
+void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
+                         const catalog::ServiceView* home,
+                         const catalog::Question& question,
+                         std::int64_t now_ms) {
+    const auto& name = change.either().name;
+    for (const auto& [before, after] : catalog::changed_instances(change)) {
+        if (after == nullptr || !may_have_tag_result(after->record.octets())) continue;
+        for (const auto& [check, status] : after->record.checks())
+            if (is_role(check.tag)) roles_[name].tags.insert(fold_case(check.tag));
+    }
+    const auto found = roles_.find(name);
+    if (found == roles_.end()) return;
+    missing_.erase(name);
+    auto& roles = found->second;
+    std::erase_if(roles.tags, [&](const std::string& tag) {
+        if (home == nullptr) return true;
+        auto with_tag = question;
+        with_tag.tags = {tag};
+        if (is_role_served(*home, change.after.get(), with_tag)) return false;
+        auto role = examine_role(*home, tag, roles.are_filled ? now_ms : roles.lost_ms);
+        if (!role) return true;
+        missing_.try_emplace(name, std::move(*role));
+        return false;
+    });
+    if (roles.are_filled) roles.lost_ms = now_ms;
+    roles.are_filled = !missing_.contains(name);
+    if (roles.tags.empty()) roles_.erase(found);
+}
+
+Line describe_missing(const std::string& service, const MissingRole& role, const ServiceSum& sum) {
+    // If no instance has the tag, they all look well. Only the journal shows which one has lost it.
+    const std::string command = role.has_holder ? "roster services " : "roster journal ";
+    return {.subject = Subject::service,
+            .name = service,
+            .level = Level::down,
+            .all = sum.all,
+            .why = "no instance in service has the tag " + role.tag,
+            .since_ms = role.since_ms,
+            .next = command + shell_argument(service),
+            .problem = role_is_unclear,
+            .about = role.tag + "." + fold_case(service),
+            .is_under_way = true};  // Its programs may be electing one, so the alert waits.
+}
+
+std::optional<std::int64_t> excuse_missing(const MissingRole& role,
+                                           const ServiceSum& sum,
+                                           const gate::Permit* permit,
+                                           std::int64_t now_ms) {
+    if (sum.has_fault) return std::nullopt;
+    if (role.is_drained) return 0;
+    const auto until_ms =
+        std::max({role.due_ms, sum.until_ms, permit == nullptr ? 0 : permit->until_ms});
+    return now_ms < until_ms ? std::optional(until_ms) : std::nullopt;
+}
+
+}  // namespace agent::overview

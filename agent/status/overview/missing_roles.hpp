@@ -1,0 +1,63 @@
+#pragma once
+// The services that have no primary: checks decide about a role, and no instance in service has it.
+//
+// Fed by:  Picture, with each change of a service.
+// Read by: Picture.
+// Thread:  the reader's. Pure: time is an argument.
+// Holds:   only tags for which is_role() is true count. Others, such as `replica`, may be absent.
+//          A role is not missing if the service's name finds it in another site.
+
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/gate/permit.hpp"
+#include "agent/status/overview/overview.hpp"
+#include "agent/status/overview/service_sum.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace agent::overview {
+
+struct MissingRole {
+    std::string tag;  // in lower case
+    std::int64_t since_ms = 0;
+    std::int64_t due_ms = 0;  // until then, the checks may not have noticed the next holder
+    bool has_holder = false;  // an instance has the tag, but does not serve
+    bool is_drained = false;  // that instance is drained
+};
+
+class MissingRoles {
+public:
+    using Missing = std::map<std::string, MissingRole, catalog::FoldedOrder>;  // by service
+
+    // `home`: all spellings of the service in this site, after the change. Null: it has no instance.
+    void apply(const catalog::Change<catalog::ServiceView>& change,
+               const catalog::ServiceView* home,
+               const catalog::Question& question,
+               std::int64_t now_ms);
+
+    [[nodiscard]] const Missing& all() const { return missing_; }
+
+private:
+    struct Roles {
+        std::set<std::string> tags;  // in lower case
+        std::int64_t lost_ms = 0;    // the last change before which all were filled; 0: none
+        bool are_filled = false;
+    };
+
+    std::map<std::string, Roles, catalog::FoldedOrder> roles_;  // by service
+    Missing missing_;
+};
+
+Line describe_missing(const std::string& service, const MissingRole& role, const ServiceSum& sum);
+// Returns until when the role may be missing on purpose; 0: without an end. Nothing: it is a problem.
+std::optional<std::int64_t> excuse_missing(const MissingRole& role,
+                                           const ServiceSum& sum,
+                                           const gate::Permit* permit,
+                                           std::int64_t now_ms);
+
+}  // namespace agent::overview

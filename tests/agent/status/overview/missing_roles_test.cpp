@@ -1,0 +1,131 @@
+#include "agent/status/overview/missing_roles.hpp"
+
+#include "agent/base/model/check.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/model/tag_check.hpp"
+#include "agent/cluster/sites/site.hpp"
+#include "agent/discovery/catalog/abroad.hpp"
+#include "agent/discovery/catalog/instance_view.hpp"
+#include "agent/discovery/catalog/views.hpp"
+#include "agent/status/overview/overview.hpp"
+#include "agent/status/overview/picture.hpp"
+#include "agent/status/overview/service_sum.hpp"
+#include "tests/support/publications.hpp"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace agent::overview {
+namespace {
+
+// Every instance of the service "db" has a check for `tag`, which runs every two seconds.
+class MissingRolesTest : public testing::Test {
+protected:
+    [[nodiscard]] std::shared_ptr<const catalog::ServiceView>
+    db(const std::vector<support::Instance>& instances) const {
+        auto view = *support::make_service("db", instances);
+        for (auto& instance : support::edit(view)) {
+            support::change_record(instance, [&](InstanceRecord& record) {
+                Check check;
+                check.definition.tag = tag;
+                check.definition.interval = std::chrono::seconds(2);
+                const auto health =
+                    record.service.tags.empty() ? Health::critical : Health::passing;
+                check.status = shown_status(check.definition, {health, {}});
+                record.checks = {check};
+            });
+        }
+        return std::make_shared<const catalog::ServiceView>(view);
+    }
+    Overview show(const std::shared_ptr<const catalog::ServiceView>& view) {
+        auto step = support::publication(5);
+        step.services = {{.after = view}};
+        picture.apply(step);
+        return picture.look();
+    }
+
+    std::string tag = "Primary";
+    std::shared_ptr<const catalog::NodeView> host = support::make_node("host1", "10.0.0.1");
+    support::Instance primary{.node = host, .tags = {"primary"}};
+    support::Instance replica{.node = host};
+    std::int64_t now_ms = 100'000;
+    Picture picture{{}, [this] { return now_ms; }};
+};
+
+TEST_F(MissingRolesTest, a_role_may_move_for_one_interval_and_is_then_a_problem) {
+    EXPECT_TRUE(show(db({primary, replica})).is_well());
+    EXPECT_TRUE(show(db({replica, replica})).wrong.empty());
+    EXPECT_EQ(picture.look().on_purpose.at(0).until_ms, 105'000);
+
+    now_ms = 105'000;
+    EXPECT_TRUE(picture.take_deadline());
+    const auto overview = show(db({replica, replica, replica}));
+    ASSERT_EQ(overview.wrong.size(), 1U);
+    EXPECT_EQ(overview.wrong[0].level, Level::down);
+    EXPECT_EQ(overview.wrong[0].serving, 0U);
+    EXPECT_EQ(overview.wrong[0].since_ms, 100'000);
+    EXPECT_EQ(overview.text, "db has no primary.");
+    EXPECT_FALSE(picture.is_well("db"));
+    EXPECT_EQ(picture.find("db").value().level, Level::down);
+    EXPECT_TRUE(picture.look({.sees_service = [](auto) { return false; }}).is_well());
+
+    EXPECT_TRUE(show(db({replica, primary})).is_well());
+}
+
+TEST_F(MissingRolesTest, a_new_service_has_time_to_find_its_primary) {
+    now_ms = 14'000;
+    EXPECT_TRUE(show(db({replica})).wrong.empty());
+    now_ms = 15'000;
+    EXPECT_EQ(picture.look().wrong.size(), 1U);
+}
+
+TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one_never) {
+    show(db({primary, replica}));
+    primary.health = Health::critical;
+    EXPECT_EQ(show(db({primary, replica})).wrong.at(0).problem, role_is_unclear);
+    EXPECT_EQ(show(db({primary})).wrong.size(), 1U) << "the service is down, and says so once";
+
+    primary.health = Health::passing;
+    primary.draining = true;
+    now_ms += 1'000'000;
+    const auto drained = show(db({primary, replica}));
+    EXPECT_TRUE(drained.wrong.empty());
+    EXPECT_FALSE(drained.is_well());
+}
+
+TEST_F(MissingRolesTest, other_tags_may_be_absent_and_a_role_ends_with_its_checks) {
+    EXPECT_FALSE(show(db({replica})).is_well());
+    tag = "replica";
+    EXPECT_TRUE(show(db({replica})).is_well());
+
+    tag = "leader";
+    EXPECT_FALSE(show(db({replica})).is_well());
+    EXPECT_TRUE(show(db({})).is_well());
+}
+
+TEST_F(MissingRolesTest, a_primary_in_another_site_counts_if_the_name_leads_there) {
+    const auto home = db({replica});
+    catalog::Abroad abroad{.here = home};
+    abroad.parts.push_back(
+        {.site = "west", .instances = db({primary})->instances, .standing = {.place = 1}});
+    MissingRoles roles;
+    const auto is_missing = [&] {
+        roles.apply({.after = catalog::make_whole("db", abroad)},
+                    home.get(),
+                    {.where = {catalog::Scope::plain}},
+                    now_ms);
+        return roles.all().contains("DB");
+    };
+
+    EXPECT_TRUE(is_missing());
+    abroad.rule = sites::FailoverRule();
+    EXPECT_FALSE(is_missing());
+}
+
+}  // namespace
+}  // namespace agent::overview
