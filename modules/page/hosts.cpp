@@ -44,7 +44,7 @@ std::string problem_of(const agent::NodeRecord& host, const Principal& who) {
 }
 
 bool has_left(const AbsentHost& host) {
-    return host.why == Absence::stopped || host.why == Absence::revoked;
+    return (host.why == Absence::stopped && !host.stays_up) || host.why == Absence::revoked;
 }
 
 // Absent hosts come first, then those with a problem, with ill instances, drained ones, the rest.

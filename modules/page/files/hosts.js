@@ -28,8 +28,9 @@ const instancesOn = host => Object.values(host.Counts).reduce((a, b) => a + b);
 // Returns [tone, why].
 function stateOf(host) {
   if (isAbsent(host)) {
-    const finding = live.overview.Wrong.find(line => line.Kind === 'host' && line.Name === host.Name && line.Finding);
-    return [ABSENCES[host.State][0], finding?.Why ?? ABSENCES[host.State][1]];
+    const finding = live.overview.Wrong.find(line => line.Kind === 'host' && line.Name === host.Name &&
+      (line.Finding || line.Problem === 'agent_stopped'));
+    return finding ? ['failing', finding.Why] : ABSENCES[host.State];
   }
   if (host.Why) return ['warning', host.Why];
   if (!host.Drain) return [host.Counts.failing + host.Counts.warning ? 'warning' : 'well', ''];

@@ -88,6 +88,7 @@ function why(line, census) {
     census && inCommon(census.Common),
     line.Finding !== 'check_failed' && [...Map.groupBy(line.Evidence, ({Says}) => Says)].slice(0, 3).map(([says, witnesses]) =>
       h('span.evidence', `Seen from ${witnesses.map(({By}) => By).join(', ')}: `, h('bdi', says))),
+    line.Elsewhere && h('span.evidence', 'Next, ', h('bdi', line.Elsewhere)),
     line.Level === 'off' && ['host', 'site'].includes(line.Kind) && h('span.evidence', command(line.Next)),
   ];
 }
@@ -120,6 +121,10 @@ function lineGroup(heading, lines, toneOf, context) {
   return group(heading, rows);
 }
 
+// An instance often has the name of its service as its id, but the entry is not about the whole service.
+const instanceOf = ({Kind, Service, ServiceID, Node}) => (Kind !== 'instance' ? h('bdi', ServiceID)
+  : [ServiceID === Service ? 'the instance' : h('bdi', ServiceID), Node && [' on ', h('bdi', Node)]]);
+
 // Services that have changed and are well: a release or a short failure may explain the others.
 function recovered(overview, {journal, entriesOf}) {
   if (overview.LeftOut > 0 || !isCurrent()) return null; // Any service may be ill then.
@@ -138,7 +143,7 @@ function recovered(overview, {journal, entriesOf}) {
       marked(last.Change === 'gone' ? tone : 'none', link('services', name)),
       Of > 0 && share(Serving, Of + lost, 'plain'),
       lane(journal, entries, null, Of),
-      quiet(h('bdi', last.ServiceID), ' ', words, isRelease(last) && detailOf(last) && [': ', h('bdi', detailOf(last))]),
+      quiet(instanceOf(last), ' ', words, isRelease(last) && detailOf(last) && [': ', h('bdi', detailOf(last))]),
       since(last.TimeMs),
     ]);
   }));

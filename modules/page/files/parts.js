@@ -62,7 +62,8 @@ export function reason(text) {
 }
 
 // A line's cause with its host, unless the cause names it.
-export const reasonOn = ({Why, Host}) => [reason(Why), Host && !Why.endsWith(` ${Host})`) && [' ', quiet('on ', link('hosts', Host))]];
+export const reasonOn = ({Why, Host}) =>
+  [reason(Why), Host && !Why.endsWith(` ${Host})`) && !Why.endsWith(` on ${Host}`) && [' ', quiet('on ', link('hosts', Host))]];
 
 export function since(ms) {
   return ms > 0 && h('span.since', h('time', clock(ms)), ' ', quiet(duration(now() - ms)));
