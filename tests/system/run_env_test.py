@@ -92,7 +92,7 @@ class OneAtATime(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.near = self.enterContext(Agent("--node", "near"))
-        far = self.enterContext(Agent("--node", "far", connect=self.near.coord))
+        self.far = far = self.enterContext(Agent("--node", "far", connect=self.near.coord))
         self.set("blue")
         wait_until("both have the key", lambda: far.get("/v1/kv/color").status == 200)
         self.runners = [self.start(agent, port) for agent, port in ((self.near, 81), (far, 82), (far, 83))]
@@ -124,12 +124,17 @@ class OneAtATime(unittest.TestCase):
         (dead,) = [port for port, runner in zip((81, 82, 83), self.runners, strict=True) if runner.poll()]
         wait_until("status says who waits", lambda: self.overview().count(f"app-{dead}@") == 2, 30)
         wait_until("its permit has ended", lambda: f"restart of app-{dead}" not in self.overview(), 30)
+        (line,) = wait_until("status fails", lambda: json.loads(self.overview())["Wrong"])
+        self.assertEqual(line["Instance"], f"app-{dead}")
+        self.assertRegex(line["Why"], "exit code 3 .* key color")
         self.assertEqual(len(self.starts("bad")), 1)
         self.assertIn(f"waits: app-{dead}@", (self.folder / "said").read_text())
 
         self.set("green")
         first, second = wait_until("the others have restarted", lambda: len(starts := self.starts("green")) == 2 and starts, 30)
         self.assertGreater(second - first, 2.5)
+        self.start(self.near if dead == 81 else self.far, dead)
+        wait_until("the failed one is replaced", lambda: dead in self.near.healthy_ports("app"))
 
     def test_the_survivor_of_a_failure_stays_and_its_restart_fails_until_the_next_change(self):
         def failures():

@@ -15,6 +15,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace agent::cli {
 
@@ -30,6 +31,8 @@ public:
     coord::Task<Failure> begin();
     // Call this once after begin(), when the program runs.
     virtual void started();
+    // Call this when the program gets new values of these keys.
+    virtual void keys_changed(const std::vector<std::string>& /*keys*/) {}
     // Call this before end() if the program has ended by itself.
     virtual void exited(int /*code*/) {}
     // Removes what begin() has created. Harmless after a refusal, and a second time.

@@ -5,7 +5,12 @@
 #include "agent/cli/services/registration.hpp"
 #include "coord/base/encoding.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <chrono>
+#include <span>
 #include <utility>
 
 namespace agent::cli {
@@ -14,6 +19,9 @@ namespace {
 constexpr std::chrono::seconds process_ttl{10};
 constexpr std::chrono::seconds report_every{3};
 constexpr std::chrono::milliseconds deregister_every{250};
+constexpr std::chrono::minutes keys_blamed_for{1};
+constexpr std::chrono::hours failure_stays{72};  // as long as a service is missed
+constexpr const char* replacing_path = "/v1/agent/service/register?replace-existing-checks";
 
 CheckDefinition process_check(const std::string& service_id, const std::string& command) {
     CheckDefinition check;
@@ -62,9 +70,18 @@ void KeptRegistration::started() {
     KeptEntry::started();
 }
 
+void KeptRegistration::keys_changed(const std::vector<std::string>& keys) {
+    constexpr std::size_t named_max = 3;
+    const auto named = std::span(keys).first(std::min(keys.size(), named_max));
+    changed_keys_ = fmt::format("the key{} {}{}",
+                                keys.size() > 1 ? "s" : "",
+                                fmt::join(named, ", "),
+                                keys.size() > named_max ? " and others" : "");
+    blames_keys_until_ = Clock::now() + keys_blamed_for;
+}
+
 coord::Task<KeptEntry::Failure> KeptRegistration::create() {
-    auto failure = failure_in(co_await put("/v1/agent/service/register?replace-existing-checks",
-                                           encode_registration(service_)));
+    auto failure = failure_in(co_await put(replacing_path, encode_registration(service_)));
     const bool is_refused = failure && failure->status >= 400 && failure->status <= 499;
     is_there_ = is_there_ || !is_refused;
     if (!failure && service_.checks.back().initial_status)
@@ -81,11 +98,38 @@ coord::Task<KeptEntry::Failure> KeptRegistration::renew() {
 
 coord::Task<void> KeptRegistration::remove() {
     if (!is_there_) co_return;
+    auto why = explain_end(code_);
+    if (code_ != 0 && Clock::now() < blames_keys_until_) {
+        why += " after a change of " + changed_keys_;
+        const bool stays = co_await leave_failed(why);
+        is_there_ = !stays;
+        if (stays) co_return;
+    }
     auto path = "/v1/agent/service/deregister/" + coord::percent_encode(service_.id);
-    if (const auto why = explain_end(code_); !why.empty())
-        path += "?failure=" + coord::percent_encode(why);
+    if (!why.empty()) path += "?failure=" + coord::percent_encode(why);
     const auto failure = failure_in(co_await put(path));
     is_there_ = failure && failure->status == 0;
+}
+
+// The failure has a check of its own, because a renewal may still be on its way. That of the process
+// stays, so that the next command may replace the service.
+coord::Task<bool> KeptRegistration::leave_failed(std::string why) {
+    auto process = service_.checks.back();
+    process.deregister_critical_after = {};
+    CheckDefinition failed;
+    failed.id = "failure:" + service_.id;
+    failed.name = "Failure of the program";
+    failed.ttl = failed.deregister_critical_after = failure_stays;
+    auto service = service_;
+    service.checks = {failed, process};
+    auto failure = failure_in(co_await put(replacing_path, encode_registration(service)));
+    if (failure) co_return false;
+    const auto path = "/v1/agent/check/fail/" + coord::percent_encode(failed.id) +
+                      "?note=" + coord::percent_encode(why);
+    failure = failure_in(co_await put(path));
+    if (failure) co_return false;
+    say(why + "; " + service_.id + " stays critical until it runs again, or is deregistered");
+    co_return true;
 }
 
 coord::Task<void> KeptRegistration::finish() {

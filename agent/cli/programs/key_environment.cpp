@@ -117,4 +117,14 @@ KeyEnvironment::Variables KeyEnvironment::variables() const {
     return all;
 }
 
+std::vector<std::string> KeyEnvironment::find_changed_keys(const Variables& earlier) const {
+    std::vector<std::string> keys;
+    for (std::size_t i = 0; i < earlier.size(); ++i) {
+        const auto& one = followed_[i];
+        if (one.value != earlier[i].second && std::ranges::count(keys, one.key) == 0)
+            keys.push_back(one.key);
+    }
+    return keys;
+}
+
 }  // namespace agent::cli

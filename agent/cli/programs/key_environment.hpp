@@ -42,6 +42,8 @@ public:
     // Call it once, after read(). `changed` is called when variables() may differ from before.
     void follow(std::function<void()> changed);
     [[nodiscard]] Variables variables() const;
+    // Returns the keys whose values differ from an earlier result of variables().
+    [[nodiscard]] std::vector<std::string> find_changed_keys(const Variables& earlier) const;
     // The index of the latest write that changed a value; it is the same on all hosts.
     [[nodiscard]] std::uint64_t last_change() const { return last_change_; }
 

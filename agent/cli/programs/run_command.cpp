@@ -101,7 +101,7 @@ private:
     }
 
     coord::Task<int> run_registered() {
-        given_ = environment_.variables();
+        give_variables();
         runner_.emplace(io_,
                         host::RunnerOptions{.program = options_.program,
                                             .environment = given_,
@@ -116,11 +116,17 @@ private:
         co_return code;
     }
 
+    void give_variables() {
+        if (const auto keys = environment_.find_changed_keys(given_); !keys.empty())
+            for (const auto& entry : entries_) entry->keys_changed(keys);
+        given_ = environment_.variables();
+    }
+
     // A program that has yet to start gets the new values anyway.
     void take_variables() {
         if (!is_outdated()) return;
         if (const auto signal = parse_signal_name(options_.signal)) {
-            given_ = environment_.variables();
+            give_variables();
             return runner_->send(*signal);
         }
         if (!permit_) return restart();

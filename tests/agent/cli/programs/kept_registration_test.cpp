@@ -34,6 +34,36 @@ TEST(KeptRegistration, can_begin_again_after_its_end) {
     EXPECT_EQ(out.str(), "");
 }
 
+TEST(KeptRegistration, stays_only_if_the_program_fails_after_a_key_has_changed) {
+    const auto last_request = [](int code, bool has_changed, int status_of_reports = 200) {
+        const tests::FakeAgent fake([&](const auto& line, const auto&) {
+            const bool is_report = line.find("/check/") != std::string::npos;
+            return tests::FakeReply{line.starts_with("GET") ? 404
+                                    : is_report             ? status_of_reports
+                                                            : 200,
+                                    ""};
+        });
+        std::ostringstream out;
+        const agent::cli::Console console{out, out, false, {}};
+        boost::asio::io_context io;
+        agent::ServiceDefinition service;
+        service.name = service.id = "db";
+        agent::cli::KeptRegistration registration(io, console, "run", fake.address(), service);
+        EXPECT_FALSE(coord::run_task(io, registration.begin()));
+        if (has_changed) registration.keys_changed({"color"});
+        registration.exited(code);
+        coord::run_task(io, registration.end());
+        return std::string(fake.requests().back());
+    };
+    const std::string deregistration = "PUT /v1/agent/service/deregister/db";
+
+    EXPECT_TRUE(last_request(3, true).starts_with("PUT /v1/agent/check/fail/"));
+    EXPECT_TRUE(last_request(3, true).ends_with("color"));
+    EXPECT_EQ(last_request(0, true), deregistration);
+    EXPECT_TRUE(last_request(3, false).starts_with(deregistration));
+    EXPECT_TRUE(last_request(3, true, 500).starts_with(deregistration));
+}
+
 // An agent that is away closes each connection.
 TEST(KeptRegistration, ends_when_the_agent_is_back) {
     using boost::asio::ip::tcp;
