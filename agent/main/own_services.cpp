@@ -84,7 +84,7 @@ const OwnServices& build_own_services(const Identity& self, const Knowledge& kno
                                        outside.programs,
                                        runner_options(self, known, registrar, quarantine),
                                        check_reports(io, registrar));
-    auto& roles = parts.own<checks::RoleWatch>(registrar, known.catalog);
+    auto& roles = parts.own<checks::RoleWatch>(registrar, runner, known.catalog);
     auto& reach =
         parts.own<checks::ReachWatch>(io,
                                       registrar,

@@ -93,6 +93,28 @@ class TwoAgents(unittest.TestCase):
         server.kill()
         wait_until("status misses a primary", lambda: role_problems(self.second) == ["no instance in service has the tag primary"])
 
+    def test_a_frozen_redis_is_hung_with_the_recipe_and_a_problem_with_a_tcp_check(self):
+        needs.packages("redis-server")
+        port, server = self.start_redis()
+        times = 'interval = "1s"\ntimeout = "2s"\n'
+        for name, check in ("cache", f'script = "redis-cli -p {port} ping | grep -qx PONG || exit 2"'), ("blind", f'tcp = ":{port}"'):
+            (self.folder / f"first/{name}.toml").write_text(
+                f'[[service]]\nname = "{name}"\nport = {port}\naddress = "127.0.0.1"\n[[service.check]]\n{check}\n{times}'
+                f'[[service.check]]\nscript = "redis-cli -p {port} role | grep -qx master"\n{times}tag = "primary"\n')
+        for name in "cache", "blind":
+            self.await_tags(name, {name: ["primary"]})
+            wait_until("it passes", lambda name=name: self.first.healthy_ports(name))
+
+        def causes():
+            wrong = self.second.get("/v1/roster/overview").json()["Wrong"]
+            return {(line["Name"], line.get("Problem") or line.get("Finding")) for line in wrong if line.get("Problem") != "role_unclear"}
+
+        pause(server)
+        wait_until("status names both", lambda: causes() == {("cache", "hung"), ("blind", "tag_check_timeout")})
+        self.assertEqual((tags_of(self.first, "cache"), self.first.healthy_ports("cache")), ({"cache": []}, []))
+        server.send_signal(signal.SIGCONT)
+        wait_until("both have ended", lambda: not causes())
+
     def test_a_reported_check_gives_its_tag_over_a_restart_and_until_it_is_removed(self):
         def register(**check):
             self.second.put("/v1/agent/service/register", {"Name": "db", "Port": 1, "Tags": ["replica", "x"], "Check": {"TTL": "1h", **check}})

@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -55,7 +56,36 @@ void RoleWatch::update_checks(const std::set<std::string>& ids) {
             roles_[id] = {check->definition.service_id, check->definition.tag};
         else
             roles_.erase(id);
+        // A program without the role may simply let its TTL expire.
+        if (check && !check->definition.tag.empty() && is_polled(check->definition.kind))
+            polled_.insert(id);
+        else
+            polled_.erase(id);
     }
+}
+
+Problems RoleWatch::find_timeouts() const {
+    constexpr std::size_t timeouts_max = 4;
+    Problems all;
+    for (const auto& id : polled_) {
+        const auto check = runner_.timed_out(id) ? registrar_.checks().get(id) : std::nullopt;
+        if (!check || found_health(*check) == Health::passing) continue;
+        const auto& owner = check->definition.service_id;
+        const auto instance = registrar_.find_instance(owner);
+        if (!instance || aggregate(*instance, &registrar_.node()) == Health::critical) continue;
+        const auto& service = instance->service.name;
+        all.push_back({.name = "tag_check_timeout",
+                       .text = fmt::format("{} may be hung: it lacks the tag {} because check {} "
+                                           "times out, but it is still in the answers",
+                                           owner,
+                                           check->definition.tag,
+                                           id),
+                       .about = id,
+                       .service = service,
+                       .next = "roster services " + shell_argument(service)});
+        if (all.size() >= timeouts_max) break;
+    }
+    return all;
 }
 
 Problems RoleWatch::problems() const {
@@ -63,7 +93,7 @@ Problems RoleWatch::problems() const {
     for (const auto& [check, role] : roles_)
         if (const auto local = registrar_.services().get(role.first))
             roles.emplace(fold_case(local->definition.name), fold_case(role.second));
-    Problems all;
+    auto all = find_timeouts();
     for (const auto& [name, tag] : roles) {
         const auto service = catalog::unite(catalog_.find_spellings(name));
         auto fault = service ? find_role_fault(*service, tag, registrar_.node().name) : "";
