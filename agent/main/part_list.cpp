@@ -4,6 +4,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/checks/flap_watch.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
@@ -210,6 +211,11 @@ void list_writers(const Groups& groups) {
     parts.make<sources::TagOverrides>(known.client, own.registrar);
     parts.add(own.runner);
     parts.add(own.roles);
+    parts.make<checks::FlapWatch>(
+        self.environment.io,
+        own.registrar,
+        checks::FlapWatchOptions{
+            own.runner, known.catalog, known.clock_ms(), self.config.checks.keep_flapping_out});
     parts.add(self.core);
     parts.add(self.membership);
     parts.add(self.address);

@@ -89,6 +89,24 @@ class Listeners(unittest.TestCase):
         self.listen(port)
         self.expect(web="in")
 
+    def test_a_program_that_crashes_again_and_again_is_told_once_and_is_out_while_another_serves(self):
+        self.start('[checks]\nkeep_flapping_out = "10m"\n')
+        self.register("web", 80)
+        run = [BINARY, "run", "--http-addr", f"127.0.0.1:{self.agent.http_port}", "--name", "web", "--port", "81", "--"]
+        for _ in range(4):
+            subprocess.run([*run, "false"], check=False)
+        program = self.enterContext(subprocess.Popen([*run, "sleep", "600"]))
+        self.addCleanup(program.terminate)
+
+        wait_until("it runs", lambda: self.agent.get("/v1/agent/checks").json().get("process:web-81", {}).get("Status") == "passing")
+        told = wait_until("a person is told", lambda: (self.home / "told").read_text().splitlines())
+        self.assertEqual([json.loads(alert)["kind"] for alert in told], ["flapping"])
+        (line,) = self.agent.get("/v1/roster/overview").json()["Wrong"]
+        self.assertRegex(line["Why"], r"web-81 .* [34] failures")
+        self.assertEqual((line["Serving"], self.agent.healthy_ports("web")), (1, [80]))
+        self.agent.put("/v1/agent/service/deregister/web")
+        wait_until("the last one is back", lambda: self.agent.healthy_ports("web") == [81])
+
     def test_a_restart_of_the_agent_forgets_nothing_unless_the_watch_is_off(self):
         self.start()
         listeners = {name: self.listen() for name in ("before", "meanwhile", "lives")}

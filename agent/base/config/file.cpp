@@ -162,6 +162,9 @@ void read_checks(TableReader& in, ChecksConfig& checks) {
     in.take("enable_local_script_checks", checks.enable_local_script_checks, boolean());
     in.take("share_outputs", checks.share_outputs, boolean());
     in.take("watch_listeners", checks.watch_listeners, boolean());
+    in.take("keep_flapping_out",
+            checks.keep_flapping_out,
+            duration(milliseconds(0), std::chrono::hours(24)));
     in.finish();
 }
 

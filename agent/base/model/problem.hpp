@@ -45,6 +45,9 @@ inline constexpr const char* sink_fails = "sink_failing";
 inline constexpr const char* configuration_is_refused = "configuration_refused";
 inline constexpr const char* repair_has_failed = "repair_failed";
 
+// `about` is the id of the instance. It is empty if a check of the node flaps.
+inline constexpr const char* is_flapping = "flapping";
+
 inline void add_problems(Problems& problems, const Problems& more) {
     problems.insert(problems.end(), more.begin(), more.end());
 }

@@ -294,6 +294,12 @@ inline constexpr std::string_view no_listener_output = "nothing listens on port"
 // The worst health of these checks, without that of a port that has just closed.
 Health lasting_health(const std::vector<Check>& checks);
 
+// With the service's id, the check of an instance that is kept out: see checks/flap_watch.
+inline constexpr std::string_view flap_check_prefix = "_service_flapping:";
+inline bool is_flap_check(const Check& check) {
+    return check.definition.id.starts_with(flap_check_prefix);
+}
+
 // "<id>@<node>": the znode's name, and Curator's `id`.
 std::string instance_name(std::string_view id, std::string_view node);
 std::string service_path(std::string_view service);

@@ -44,6 +44,24 @@ bool prefers_zone(std::vector<Choice>& choices, const Question& question) {
     return healthy > 0 && healthy * 100 >= registered * question.zone_healthy_percent_min;
 }
 
+// Whether the instance would be in the answer, if its agent did not keep it out for flapping.
+bool is_only_kept_out(const InstanceView& instance, Health worst) {
+    if (instance.record.octets().find(flap_check_prefix) == std::string_view::npos) return false;
+    const auto is_good = [&](const Check& check) {
+        return check.status.health <= worst || is_flap_check(check);
+    };
+    return std::ranges::all_of(instance.record.checks(), is_good) &&
+           (!instance.node || aggregate(instance.node->record) <= worst);
+}
+
+// Their agents take them back as well, but need the core for that.
+void take_flapping_back(std::vector<Choice>& choices, Health worst) {
+    if (std::ranges::any_of(choices, is_in, &Choice::rule)) return;
+    for (auto& choice : choices)
+        if (choice.rule == Rule::critical && is_only_kept_out(*choice.instance, worst))
+            choice.rule = Rule::chosen;
+}
+
 // Chooses all instances if none is healthy and one of them has dns-none-healthy = "all".
 void fail_open(std::vector<Choice>& choices) {
     const auto is_chosen = [](const Choice& choice) { return is_in(choice.rule); };
@@ -237,6 +255,7 @@ void select(std::vector<Choice>& choices, const Question& question) {
         if (choice.standing.is_drained && is_in(choice.rule)) choice.rule = Rule::site_drained;
     }
     bool by_zone = prefers_zone(choices, question);
+    take_flapping_back(choices, question.worst);
     fail_open(choices);
     if (has_sites && keep_needed_sites(choices, question.where.scope)) {
         by_zone = false;

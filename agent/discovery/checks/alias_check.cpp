@@ -28,7 +28,7 @@ CheckStatus judge_alias(const NodeRecord& node, const std::optional<InstanceReco
     CheckStatus worst{Health::passing, "all checks pass"};
     for (const auto* checks : {&instance->checks, &node.checks}) {
         for (const auto& [check, status] : *checks)
-            if (status.health > worst.health)
+            if (status.health > worst.health && !check.id.starts_with(flap_check_prefix))
                 worst = {status.health,
                          fmt::format("check {} is {}", check.id, format(status.health))};
     }

@@ -63,6 +63,9 @@ inline constexpr std::size_t kept_outputs_bytes_max = std::size_t{64} << 20U;
 // How to treat services and checks that no file declares any more.
 enum class Undeclared { removed, kept };
 
+// The critical check of a service while nothing listens on its port.
+Check closed_port_check(const ServiceDefinition& service, const SeenPort& seen);
+
 class Registrations {
 public:
     // With Outputs::first_lines other hosts see only the first line of each output.
@@ -105,6 +108,9 @@ public:
     void set_unreachable(const std::string& id,
                          std::string reason,
                          std::chrono::milliseconds start_period = {});
+    // Replaces the services that are kept out because they flap: reasons by id. They get a critical
+    // check, also if they are registered later. A restart forgets them.
+    void set_kept_out(std::map<std::string, std::string> reasons);
     // While its port is closed, the service has a critical check, unless set_unreachable() has given
     // it one. A new address or port starts with nothing seen.
     void set_seen_port(const std::string& id, SeenPort seen);
@@ -203,6 +209,7 @@ private:
     bool has_recent_drains_ = false;  // lines that the line with all drains does not include
     std::optional<Drain> shutdown_;
     std::map<std::string, std::string> awaiting_files_;
+    std::map<std::string, std::string> kept_out_;    // reasons, by service id
     std::map<std::string, Check> unreachable_;       // by service id
     std::map<std::string, std::string> restarting_;  // address and port, by service id
     std::size_t services_max_;

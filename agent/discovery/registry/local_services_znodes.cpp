@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace agent::registry {
@@ -33,6 +34,8 @@ Check failed_check(std::string_view prefix,
     return check;
 }
 
+}  // namespace
+
 Check closed_port_check(const ServiceDefinition& service, const SeenPort& seen) {
     return failed_check(reach_check_prefix,
                         seen.has_just_closed ? just_closed_name : closed_name,
@@ -42,8 +45,6 @@ Check closed_port_check(const ServiceDefinition& service, const SeenPort& seen) 
                                     service.port,
                                     fmt::gmtime(seen.closed_ms / 1000)));
 }
-
-}  // namespace
 
 // ---- what the agent adds
 
@@ -110,6 +111,14 @@ void Registrations::set_unreachable(const std::string& id,
     else
         unreachable_[id] = std::move(check);
     touch_owner(id);
+}
+
+void Registrations::set_kept_out(std::map<std::string, std::string> reasons) {
+    std::map<std::string, std::string> changed;
+    std::ranges::set_symmetric_difference(
+        reasons, kept_out_, std::inserter(changed, changed.end()));
+    for (const auto& [id, reason] : changed) touch_owner(id);
+    kept_out_ = std::move(reasons);
 }
 
 void Registrations::set_seen_port(const std::string& id, SeenPort seen) {
@@ -190,6 +199,9 @@ InstanceRecord Registrations::instance(LocalService service) const {
         record.checks.push_back(found->second);
     else if (service.seen_port.closed_ms != 0)
         record.checks.push_back(closed_port_check(record.service, service.seen_port));
+    if (const auto found = kept_out_.find(record.service.id); found != kept_out_.end())
+        record.checks.push_back(
+            failed_check(flap_check_prefix, "Flapping", record.service.id, found->second));
     return record;
 }
 

@@ -134,6 +134,7 @@ void Registrar::report_failure(const std::string& id, std::string why) {
     const auto found = services().find(id);
     if (found == services().end()) return;
     const auto& service = found->second;
+    if (state_->failing) state_->failing({.service_id = id, .end = why});
     state_->failures.add(service.definition.name,
                          {service.registered_ms, std::move(why)},
                          state_->options.clock_ms());
@@ -282,10 +283,15 @@ void Registrar::set_check_status(const std::string& check_id, CheckStatus status
     const auto health = status.health;
     const auto bytes = status.output.size();
     const auto line = status.output.substr(0, status.output.find('\n'));
+    if (auto check =
+            health == Health::critical && state.failing ? checks().get(check_id) : std::nullopt;
+        check && check->definition.tag.empty() && would_flip(*check, health)) {
+        check->status = status;
+        state.failing({check->definition.service_id, check});
+    }
     using Change = Registrations::StatusChange;
     const auto change = state.registrations.set_status(check_id, std::move(status));
-    const auto& checks = state.registrations.checks();
-    if (const auto check = checks.find(check_id); check != checks.end()) {
+    if (const auto check = checks().find(check_id); check != checks().end()) {
         if (check->second.status.output.size() < bytes) state.outputs_cut.add();
     }
     if (change == Change::health) {
@@ -336,6 +342,10 @@ void Registrar::set_unreachable(const std::string& id,
 void Registrar::set_seen_port(const std::string& id, SeenPort seen) {
     auto& registrations = state_->registrations;
     const auto service = services().at(id);
+    const bool stays_closed =
+        service.seen_port.has_just_closed && !seen.has_just_closed && seen.closed_ms != 0;
+    if (stays_closed && state_->failing)
+        state_->failing({id, closed_port_check(service.definition, seen)});
     const bool expires = seen.has_expired && !service.seen_port.has_expired;
     if (expires && !drained().host && !drained().find(id))
         report_failure(id,
@@ -348,6 +358,15 @@ void Registrar::set_seen_port(const std::string& id, SeenPort seen) {
 }
 
 void Registrar::expect_restart(const std::string& id) { state_->registrations.expect_restart(id); }
+
+void Registrar::set_kept_out(std::map<std::string, std::string> reasons) {
+    state_->registrations.set_kept_out(std::move(reasons));
+    state_->apply();
+}
+
+void Registrar::on_failing(std::function<void(const Failing&)> told) {
+    state_->failing = std::move(told);
+}
 
 void Registrar::on_registered(std::function<void(const std::string&)> told) {
     state_->registered = std::move(told);

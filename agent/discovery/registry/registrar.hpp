@@ -55,6 +55,13 @@ struct RegistrarOptions {
     };
 };
 
+// An instance, or the node, that is about to fail: by a critical check, or by its deregistration.
+struct Failing {
+    std::string service_id;  // empty: the node
+    std::optional<Check> check = {};
+    std::string end = {};  // without a check: why it is deregistered
+};
+
 class Registrar {
 public:
     Registrar(boost::asio::io_context& io,
@@ -141,10 +148,14 @@ public:
     // The service must be registered. One that has expired is deregistered, but keeps its drain. If
     // a file or a unit declares it, only its znode is removed.
     void set_seen_port(const std::string& id, SeenPort seen);
-    void expect_restart(const std::string& id);  // see Registrations
+    void expect_restart(const std::string& id);                     // see Registrations
+    void set_kept_out(std::map<std::string, std::string> reasons);  // see Registrations
 
     // Called when a service has been registered, also if it has not changed.
     void on_registered(std::function<void(const std::string& id)> told);
+    // Called before a check becomes critical, before a closed port counts as lasting, and by
+    // report_failure(). `told` must not change the registrations.
+    void on_failing(std::function<void(const Failing&)> told);
     // Set it before start(). Called with the ids of the checks that are new, gone or defined
     // differently, once for all changes in a turn of the event loop.
     void on_checks_changed(std::function<void(const std::set<std::string>& ids)> told);

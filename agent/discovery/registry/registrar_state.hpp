@@ -66,6 +66,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     std::function<bool(std::string_view name)> is_new_service;
     std::function<void(const std::string&)> registered;
     std::function<void(const std::string&)> ttl_reported;
+    std::function<void(const Failing&)> failing;
     coord::MetricSet metrics;
     coord::Gauge service_count{
         metrics, "roster_registrar_services", "Services registered with this agent."};

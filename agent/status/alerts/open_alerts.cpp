@@ -42,6 +42,7 @@ std::string key_of(const Line& line) {
     auto key = fmt::format("{} {}", word_of(line.subject), line.name);
     // A stale site that is lost has the same problem, only worse.
     if (line.subject == Subject::site) return line.about.empty() ? key : key + ": " + line.about;
+    if (line.problem == is_flapping) return key + ": " + line.problem;
     if (!line.problem.empty())
         return fmt::format("{}: {}{}{}{}",
                            key,
@@ -221,7 +222,9 @@ std::map<std::string, const Line*> OpenAlerts::note(const overview::Overview& ov
         const bool is_condition = (!line.problem.empty() && !line.host.empty()) ||
                                   (line.subject == Subject::host && !is_down(line));
         problem.kept_until = now + (is_condition ? patience_with(line.problem) : back_within);
-        if (is_down(line)) problem.down_until = problem.kept_until;
+        // A service that has gone down by flapping will do so again.
+        const bool stays_down = line.problem == is_flapping && problem.down_for >= gathered_for;
+        if (is_down(line) || stays_down) problem.down_until = problem.kept_until;
     };
     std::map<std::string, const Line*> wrong;
     for (const auto& line : overview.wrong) wrong.try_emplace(key_of(line), &line);

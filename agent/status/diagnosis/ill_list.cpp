@@ -36,7 +36,8 @@ std::optional<Illness> find_illness(const InstanceView& instance) {
     const auto& record = instance.record;
     if (!may_be_ill(&instance) || record.health() != Health::critical || record.external())
         return std::nullopt;
-    const auto checks = record.checks();
+    auto checks = record.checks();
+    std::erase_if(checks, is_flap_check);  // Its own agent reports that.
     auto complaint = complaint_of(checks);
     if (complaint.text.empty() || lasting_health(checks) != Health::critical) return std::nullopt;
     auto at = place_of(instance);

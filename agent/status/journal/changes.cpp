@@ -68,6 +68,7 @@ std::string why_health(const InstanceView& before, const InstanceView& after) {
     const auto* of_node = culprit(node_checks(before), node_checks(after), after.health);
     if (own == nullptr || (of_node != nullptr && own->status.health != after.health)) own = of_node;
     if (own != nullptr) return catalog::describe(*own);
+    if (had.size() > has.size() && is_flap_check(had.back())) return "it is no longer kept out";
     if (had.size() > has.size())
         return is_of_closed_port(had.back().definition) ? "it listens again"
                                                         : "a check was removed";
@@ -106,10 +107,12 @@ std::string why_registered(const InstanceView& instance) {
                                                               : "through the catalog";
 }
 
-// The check of a closed port is a state, not a definition.
+// The checks of a closed port and of flapping are states, not definitions.
 bool are_defined_alike(std::vector<Check> before, std::vector<Check> after) {
     for (auto* checks : {&before, &after})
-        std::erase_if(*checks, [](const Check& one) { return is_of_closed_port(one.definition); });
+        std::erase_if(*checks, [](const Check& one) {
+            return is_of_closed_port(one.definition) || is_flap_check(one);
+        });
     const auto is_alike = [](const Check& x, const Check& y) {
         return x.definition == y.definition;
     };

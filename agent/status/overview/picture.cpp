@@ -3,6 +3,7 @@
 #include "agent/base/model/shell_word.hpp"
 #include "agent/discovery/gate/waiters.hpp"
 #include "agent/status/overview/conditions.hpp"
+#include "agent/status/overview/flapping_lines.hpp"
 #include "agent/status/overview/headline.hpp"
 #include "agent/status/overview/majority.hpp"
 
@@ -494,6 +495,7 @@ Picture::GoneServices Picture::find_gone() const {
 
 // Returns whether all that the service lacks is out on purpose. If so, the line says why.
 bool Picture::excuse_service(Line& line, const GoneServices& all_gone) const {
+    if (line.problem == is_flapping) return false;
     const auto service = services_.find(line.name);
     const auto sum = service == services_.end() ? ServiceSum() : service->second.sum;
     // A part's problem with a service may only be the result of having no serving instance.
@@ -667,6 +669,9 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     add_permits(reader, overview);
     add_sites(reader, lines_max, overview);
     add_roles(reader, overview);
+    merge_flapping(overview.wrong, [this](const std::string& name) {
+        return services_.contains(name) ? services_.at(name).view.get() : nullptr;
+    });
     for (const auto& line : overview.on_purpose) await_deadline(line.until_ms);
     for (const auto& line : overview.wrong)
         ++overview.problems.at(static_cast<std::size_t>(line.subject));

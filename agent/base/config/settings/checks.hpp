@@ -1,6 +1,8 @@
 #pragma once
 // [checks] of roster.toml.
 
+#include <chrono>
+
 namespace agent::config {
 
 struct ChecksConfig {
@@ -8,6 +10,7 @@ struct ChecksConfig {
     bool enable_local_script_checks = true;  // declared in files
     bool share_outputs = false;              // publish whole outputs, not only the first line
     bool watch_listeners = true;             // an instance that stops listening leaves the answers
+    std::chrono::milliseconds keep_flapping_out{0};  // for so long at most; 0: not at all
 };
 
 }  // namespace agent::config

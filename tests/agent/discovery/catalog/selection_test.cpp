@@ -49,6 +49,27 @@ TEST(Select, answers_with_what_the_guard_holds) {
     EXPECT_TRUE(is_first(Rule::held)) << "in A and AAAA answers, too";
 }
 
+TEST(Select, takes_an_instance_that_is_kept_out_for_flapping_back_if_it_is_the_last) {
+    const auto rule_beside = [](Health other, Health own, const Question& question) {
+        auto service = *support::make_service(
+            "web",
+            {{.node = selection_host, .tags = {"primary"}, .health = Health::critical},
+             {.node = selection_host, .health = other}});
+        support::change_record(support::edit(service)->front(), [own](InstanceRecord& record) {
+            record.checks.resize(2);
+            record.checks[0].status.health = own;
+            record.checks[1].definition.id = std::string(flap_check_prefix) + "web-1";
+            record.checks[1].status.health = Health::critical;
+        });
+        return select(service, question).front().rule;
+    };
+
+    EXPECT_EQ(rule_beside(Health::passing, Health::passing, {}), Rule::critical);
+    EXPECT_EQ(rule_beside(Health::critical, Health::passing, {}), Rule::chosen);
+    EXPECT_EQ(rule_beside(Health::critical, Health::critical, {}), Rule::critical);
+    EXPECT_EQ(rule_beside(Health::passing, Health::passing, {.tags = {"primary"}}), Rule::chosen);
+}
+
 TEST(Select, wants_every_tag_of_the_question) {
     const std::vector<Instance> all{{.node = selection_host, .tags = {"a", "b"}},
                                     {.node = selection_host, .tags = {"a"}}};

@@ -101,6 +101,23 @@ TEST_F(OpenAlertsTest, an_unreachable_host_has_one_alert_whatever_its_clients_mi
     EXPECT_EQ(pass(20).size(), 1U);
 }
 
+TEST_F(OpenAlertsTest, flapping_is_told_once_for_a_service_however_often_it_goes_down) {
+    seen.wrong = {{.name = "web", .host = "host1", .problem = is_flapping, .about = "web-1"},
+                  {.name = "web", .host = "host2", .problem = is_flapping, .about = "web-2"}};
+    std::size_t told = 0;
+    for (int i = 0; i < 8; ++i) {
+        seen.wrong[0].level = Level::down;
+        told += pass(3).size();
+        seen.wrong[0].level = Level::trouble;
+        told += pass(60).size();
+    }
+    EXPECT_EQ(told, 1U);
+    EXPECT_EQ(last.kind, is_flapping);
+
+    seen.wrong.clear();
+    EXPECT_EQ(pass(20), News{"-service web: flapping"});
+}
+
 TEST_F(OpenAlertsTest, notices_and_planned_work_are_silent) {
     seen.notices = {missed_service("a")};
     seen.soon = {missed_service("b")};
