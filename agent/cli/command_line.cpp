@@ -79,7 +79,7 @@ constexpr const char* roster_footer = R"(Exit codes:
   5  the version was withdrawn (files)
   6  the version is decided, but hosts fell silent (files)
   69  no core (lock, elect, share, barrier, queue); for lock and elect, also no agent
-  75  not done within --wait
+  75  not done within --wait; a drain is not published yet
   76  the lock was lost while the program ran (lock)
   127  cannot start the program (run, lock, elect)
   130  interrupted; a job, a push or a drain goes on

@@ -73,11 +73,11 @@ const OwnServices& build_own_services(const Identity& self, const Knowledge& kno
     const auto& outside = self.environment;
     const auto& config = self.config;
     auto& io = outside.io;
-    auto& registrar = parts.own<registry::Registrar>(
-        io,
-        outside.threads,
-        known.client,
-        registrar_options(config, outside.clocks, self.node, self.address.moved_from()));
+    auto of_registrar =
+        registrar_options(config, outside.clocks, self.node, self.address.moved_from());
+    of_registrar.core_clock_ms = known.clock_ms();
+    auto& registrar =
+        parts.own<registry::Registrar>(io, outside.threads, known.client, std::move(of_registrar));
     auto& quarantine = parts.own<checks::Quarantine>(config.data_dir / "crashes");
     auto& runner =
         parts.own<checks::CheckRunner>(io,

@@ -126,7 +126,8 @@ carry_out_openly(Api& api, const Deed& deed, const std::string& service_id, cons
     const auto name = is_known ? service->second.definition.name : std::string();
     auto verdict = co_await write();
     const bool is_drain = deed.entry.what.ends_with("drained");
-    if (verdict || (is_own && !is_drain)) co_return verdict;
+    const bool is_done = !verdict || verdict->kind == agent::registry::Rejection::Kind::unpublished;
+    if (!is_done || (is_own && !is_drain)) co_return verdict;
     auto entry = deed.entry;
     if (!name.empty()) entry.service = name;
     if (entry.host.empty()) entry.host = api.options.node;

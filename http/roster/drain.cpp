@@ -202,9 +202,12 @@ coord::Task<agent::registry::Verdict> drain_at_gate(Api& api, std::shared_ptr<Ga
             gated->request.is_forced ? drain_warning_patience : drain_permit_lasts;
         auto taken = stores.gate.take(gated->request);
         auto verdict = co_await agent::net::within(stores.io, patience, "gate", std::move(taken));
-        // Without an answer, the drain's own write says what is wrong with the core.
+        // Without an answer, the write for another host says what is wrong with the core.
         if (verdict && verdict->answer != agent::gate::Answer::unknown)
             gated->verdict = std::move(*verdict);
+        else if (is_here && !gated->request.is_forced)
+            gated->verdict = {agent::gate::Answer::unknown,
+                              "the core does not answer, so this may be the last serving instance"};
     }
     if (!gated->verdict.may_go())
         co_return agent::registry::Rejection{agent::registry::Rejection::Kind::invalid,
@@ -227,6 +230,8 @@ struct Waits {
 };
 
 Waits find_waits(const Api& api, const DrainTarget& target) {
+    if (!api.catalog.connected())
+        return {json::array{"other hosts, because this agent has no connection to the core"}, {}};
     const auto now = api.options.clock_ms();
     bool is_answered = false;
     std::chrono::milliseconds cached{0};

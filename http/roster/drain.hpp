@@ -18,7 +18,8 @@ namespace http {
 // With AskSites, other sites have yet to confirm it, and their DNS caches last for TtlMs after that.
 coord::Task<Response> get_drain(SinkApi& api, const Request& request);
 // Takes `reason`, `until` (a duration) and `now`. Returns Node, ServiceID, and the gate's Warning if
-// it has one. With `if_safe`, a drain that the gate does not allow is refused with 412.
+// it has one. With `if_safe`, a drain that the gate does not allow is refused with 412. Without
+// the core, a change on this host is made, and answered with 500 and ApiError::unpublished.
 coord::Task<Response> put_drain(Api& api, const Request& request);
 // The same, and HostDrained: if true, the service stays out of service with its host.
 coord::Task<Response> delete_drain(Api& api, const Request& request);

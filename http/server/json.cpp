@@ -204,6 +204,7 @@ Response reject(const agent::registry::Rejection& rejection) {
         case Kind::not_found: status = 404; break;
         case Kind::limit: status = 429; break;
         case Kind::forbidden: status = 403; break;
+        case Kind::unpublished: return plain(500, ApiError::unpublished, rejection.message);
         case Kind::wrong_kind:
         case Kind::unavailable: status = 500; break;
     }

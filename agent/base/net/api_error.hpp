@@ -23,10 +23,11 @@ enum class ApiError : std::uint8_t {
     not_served,  // a route of Consul; only Roster answers so
     invalid_query,
     query_name_taken,
+    unpublished,  // the change is in force on the agent's host, and waits for the core
     other,
 };
 
-inline constexpr std::array<std::string_view, 9> api_error_words{
+inline constexpr std::array<std::string_view, 10> api_error_words{
     "No cluster leader",
     "ACL not found",
     "ACL support disabled",
@@ -35,6 +36,7 @@ inline constexpr std::array<std::string_view, 9> api_error_words{
     "Not implemented: this agent does not serve",
     "Invalid prepared query",
     "name '",
+    "Not published yet",
     ""};
 
 inline std::string_view words_of(ApiError error) {

@@ -123,7 +123,11 @@ ApiResult send(const DrainOptions& options, const std::string& method, const std
 
 std::variant<Target, ApiFailure>
 ask(const DrainOptions& options, const std::string& method, const std::string& path) {
-    return read_object(send(options, method, path), read_target);
+    auto answer = read_object(send(options, method, path), read_target);
+    auto* failure = std::get_if<ApiFailure>(&answer);
+    if (failure != nullptr && failure->error == net::ApiError::unpublished)
+        failure->code = exit_late;
+    return answer;
 }
 
 // Waits until the other sites have confirmed a drain, and then for their DNS caches.
@@ -447,20 +451,20 @@ int run_for_unit(const Console& console, const DrainOptions& options, Run run) {
     const auto services = read_members(send(options, "GET", "/v1/agent/services"));
     if (const auto* failure = std::get_if<ApiFailure>(&services))
         return complain(console, options.command, *failure);
-    int code =
-        options.stopping ? exit_ok : exit_not_found;  // A unit that stops may have no service left.
+    std::optional<int> code;
     for (const auto& [id, service] : std::get<0>(services)) {
         std::string error;
         if (JsonReader(service, error).text("Unit") != unit) continue;
         auto one = options;
         one.id = id;
-        code = run(console, one);
-        if (code != exit_ok) return code;
+        const int result = run(console, one);
+        // A change that is late is made, so the other services need it too.
+        if (result != exit_ok && (result != exit_late || options.stopping)) return result;
+        code = std::max(code.value_or(exit_ok), result);
     }
-    if (code != exit_ok)
-        return complain(
-            console, options.command, {exit_not_found, unit + " has no service on this host"});
-    return code;
+    if (code || options.stopping) return code.value_or(exit_ok);  // It may have no service left.
+    return complain(
+        console, options.command, {exit_not_found, unit + " has no service on this host"});
 }
 
 // A script's variable that is not set must not drain this site instead of another.

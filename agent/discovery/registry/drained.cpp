@@ -59,6 +59,7 @@ void compare(
 }  // namespace
 
 std::optional<Drain> Drained::find(const std::string& service_id) const {
+    if (service_id.empty()) return host;
     const auto found = services.find(service_id);
     return found == services.end() ? std::nullopt : std::optional(found->second);
 }
@@ -98,9 +99,19 @@ bool Drained::become(const Drained& other) {
     return is_host_changed || !changed.empty();
 }
 
+void DrainChange::set(const std::string& service_id, std::optional<Drain> drain) {
+    before.set(service_id, drain ? std::nullopt : std::optional(Drain()));
+    after.set(service_id, std::move(drain));
+}
+
+std::vector<std::string> DrainChange::changed() const {
+    auto ids = before.differences(after);
+    if (before.host != after.host) ids.emplace_back();
+    return ids;
+}
+
 void DrainChange::apply(Drained& to) const {
-    if (before.host != after.host) to.host = after.host;
-    for (const auto& id : before.differences(after)) to.set(id, after.find(id));
+    for (const auto& id : changed()) to.set(id, after.find(id));
 }
 
 std::optional<Drain> read_limited_drain(const JsonReader& in, std::string_view key) {

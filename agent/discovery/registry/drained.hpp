@@ -24,8 +24,8 @@ struct Drained {
     std::map<std::string, Drain> services;  // by id; they need not be registered right now
 
     [[nodiscard]] bool empty() const { return !host && services.empty(); }
+    // In these two, an empty id stands for the host.
     [[nodiscard]] std::optional<Drain> find(const std::string& service_id) const;
-    // An empty id stands for the host.
     void set(const std::string& service_id, std::optional<Drain> drain);
     // When the next drain ends by itself, in milliseconds since 1970.
     [[nodiscard]] std::optional<std::int64_t> next_end() const;
@@ -43,7 +43,11 @@ struct DrainChange {
     Drained before;
     Drained after;
 
-    // Changes only the drains that differ between the two.
+    // Makes the two differ in this drain, so that apply() sets it whatever the list has by then.
+    void set(const std::string& service_id, std::optional<Drain> drain);
+    // The services whose drains differ between the two; an empty id stands for the host.
+    [[nodiscard]] std::vector<std::string> changed() const;
+    // Changes only those drains.
     void apply(Drained& to) const;
 };
 

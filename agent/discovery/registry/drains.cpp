@@ -1,18 +1,16 @@
 #include "agent/discovery/registry/drains.hpp"
 
-#include "agent/base/model/field_json.hpp"
 #include "agent/discovery/registry/drain_ends.hpp"
 #include "agent/discovery/registry/drained_znodes.hpp"
 #include "agent/discovery/registry/host_drains.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/condition.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/recipe/mirror.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -86,9 +84,11 @@ struct Drains::State : std::enable_shared_from_this<State> {
                   .root = std::string(drained_root)}),
           cache(client, std::string(drained_root), 2, znodes.callbacks()),
           ends(client, std::move(own_clock), std::move(since_boot)),
-          renewing(client.io(), "end of drains", {}, [this](const auto& run) {
-              return renew_due(run);
-          }) {
+          renewing(
+              client.io(), "end of drains", {}, [this](const auto& run) { return renew_due(run); }),
+          amending(
+              client.io(), "amend drains", {}, [this](const auto& run) { return amend(run); }) {
+        amending.start_asleep();
         renewing.start_asleep();
         znodes.subscribe([this](const auto& step) {
             for (const auto& change : step->changes) take(change);
@@ -99,9 +99,7 @@ struct Drains::State : std::enable_shared_from_this<State> {
     void take(const coord::Change<DrainsZnode>& change);
     void settled();
     std::vector<std::string> read_here();
-    void make_pending(Drained& to) const;
-    coord::Task<void> amend();
-    void amended();
+    coord::Task<void> amend(coord::Loop::Run run);
     coord::Task<void> readmit();
     coord::Task<Verdict> set_elsewhere(DrainTarget target, std::optional<Drain> drain);
     coord::Task<bool> add_recent(std::string id, std::optional<Drain> drain);
@@ -138,10 +136,12 @@ struct Drains::State : std::enable_shared_from_this<State> {
     KnownDrains known;                 // of this host
     KnownDrains known_elsewhere;
     std::optional<DrainChange> pending;  // not in `here` yet
-    bool is_amending = false;
+    std::uint64_t amendments = 0;        // how often `pending` was set
+    coord::Condition is_amended;
     bool is_told = false;
     bool stopped = false;
     coord::Loop renewing;
+    coord::Loop amending;
 };
 
 // ---- reading
@@ -160,16 +160,11 @@ void Drains::State::take(const coord::Change<DrainsZnode>& change) {
 void Drains::State::settled() {
     const auto changed = read_here();
     ends.caught_up();
-    if (pending && !std::exchange(is_amending, true)) {
-        coord::spawn(
-            client.io(), "amend drains", [state = shared_from_this()]() -> coord::Task<void> {
-                co_await state->amend();
-            });
-    }
+    if (pending) amending.wake();
     const bool is_first = !std::exchange(is_told, true);
     if (pending && (is_first || !changed.empty())) {
         auto amended = here.now();
-        make_pending(amended);
+        pending->apply(amended);
         told(amended, nullptr);
     } else if (is_first || !changed.empty()) {
         told(here.now(), is_first ? nullptr : &changed);
@@ -191,7 +186,7 @@ std::vector<std::string> Drains::State::read_here() {
             });
     }
     for (const auto& id : step.changed) {
-        const auto drain = id.empty() ? here.now().host : here.now().find(id);
+        const auto drain = here.now().find(id);
         if (!drain || drain->until_ms == 0) continue;
         ends.note(drain->until_ms, written_ms);
         ends_here.insert(drain->until_ms);
@@ -206,29 +201,26 @@ coord::Task<void> Drains::State::readmit() {
     });
 }
 
-// ---- changes that the first release made
+// ---- changes that were made without the ensemble
 
-void Drains::State::make_pending(Drained& to) const {
-    if (pending) pending->apply(to);
-}
-
-coord::Task<void> Drains::State::amend() {
-    boost::asio::steady_timer pause(client.io());
-    while (!stopped) {
-        const auto failed = co_await change_drains(
-            client, path, known, [this](Drained& drained) { make_pending(drained); });
-        if (!failed && co_await cache.reached(client.last_zxid(), view_patience)) break;
-        pause.expires_after(retry_pause);
-        co_await pause.async_wait(coord::use_tuple);
-    }
-    amended();
-}
-
-void Drains::State::amended() {
-    if (stopped || !pending) return;
+coord::Task<void> Drains::State::amend(coord::Loop::Run run) {
+    if (!pending || !is_told) co_return;
+    if (client.state() != coord::SessionState::connected)
+        co_return amending.wake_after(retry_pause);
+    const auto self = shared_from_this();
+    const auto written = amendments;
+    const auto edit = [this](Drained& drained) { pending->apply(drained); };
+    const auto failed = co_await change_drains(client, path, known, edit);
+    if (run.has_ended()) co_return;
+    if (failed) co_return amending.retry();
+    const auto seen = co_await cache.reached(client.last_zxid(), view_patience);
+    if (run.has_ended()) co_return;
+    if (!seen) co_return amending.retry();
+    if (written != amendments) co_return;  // The newer change has woken the loop.
     pending.reset();
     is_told = false;
     settled();
+    is_amended.notify();
 }
 
 // ---- what becomes due by itself
@@ -307,7 +299,7 @@ coord::Task<Verdict> Drains::State::set_elsewhere(DrainTarget target, std::optio
 // Returns false if the change belongs into the list.
 coord::Task<bool> Drains::State::add_recent(std::string id, std::optional<Drain> drain) {
     const auto list_bytes = here.list_bytes();
-    if (pending || id.empty() || list_bytes < long_list_bytes || list_bytes > drained_bytes_max)
+    if (id.empty() || list_bytes < long_list_bytes || list_bytes > drained_bytes_max)
         co_return false;
     const auto room = std::min(recent_bytes_max, drained_bytes_max - list_bytes);
     co_return co_await add_recent_drain(client, path, encode_recent(id, drain), room);
@@ -329,12 +321,26 @@ void Drains::stop() {
     state_->stopped = true;
     state_->ends.stop();
     state_->renewing.stop();
+    state_->amending.stop();
+    state_->is_amended.notify();
     state_->cache.stop();
 }
 
-void Drains::amend(DrainChange change) { state_->pending = std::move(change); }
+void Drains::amend(DrainChange change) {
+    state_->pending = std::move(change);
+    ++state_->amendments;
+    state_->amending.wake();
+}
 
-bool Drains::is_amending() const { return state_->pending.has_value(); }
+const std::optional<DrainChange>& Drains::pending() const { return state_->pending; }
+
+coord::Task<bool> Drains::await_amended(milliseconds patience) {
+    const auto state = state_;
+    const auto deadline = Steady::now() + patience;
+    while (state->pending && !state->stopped && Steady::now() < deadline)
+        co_await state->is_amended.wait(deadline);
+    co_return !state->pending;
+}
 
 coord::Task<void> Drains::finish(milliseconds patience) {
     const auto state = state_;
@@ -352,19 +358,14 @@ coord::Task<Verdict> Drains::set(DrainTarget target, std::optional<Drain> drain)
     const auto state = state_;
     if (state->client.state() != coord::SessionState::connected)
         co_return refuse_drain("it is not reachable");
-    if (drain) drain->reason = valid_utf8(drain->reason, reason_bytes_max);
-    if (drain) drain->by = valid_utf8(drain->by, reason_bytes_max);
     if (target.node != state->node) co_return co_await state->set_elsewhere(target, drain);
     const bool is_added = co_await state->add_recent(target.service_id, drain);
     if (!is_added) {
-        const auto edit = [&](Drained& drained) {
-            state->make_pending(drained);
-            drained.set(target.service_id, drain);
-        };
+        const auto edit = [&](Drained& drained) { drained.set(target.service_id, drain); };
         if (auto refused = co_await change_drains(state->client, state->path, state->known, edit))
             co_return refused;
     }
-    if (co_await state->cache.reached(state->client.last_zxid(), view_patience)) state->amended();
+    (void)co_await state->cache.reached(state->client.last_zxid(), view_patience);
     co_return Verdict{};
 }
 

@@ -53,13 +53,15 @@ public:
     coord::Task<void> finish(std::chrono::milliseconds patience);
     void stop();
 
-    // Applies a change to this host's drains as soon as the ensemble is reachable. `told` includes
-    // it at once. Call it before start().
+    // Applies a change to this host's drains as soon as the ensemble is reachable. It replaces the
+    // pending one. `told` includes it from its next call on.
     void amend(DrainChange change);
-    [[nodiscard]] bool is_amending() const;
+    [[nodiscard]] const std::optional<DrainChange>& pending() const;
+    // Returns false if a change is still pending after `patience`.
+    coord::Task<bool> await_amended(std::chrono::milliseconds patience);
 
     // Drains the target, or ends its drain if `drain` is empty. Completes when the change is
-    // committed; for this host, after `told`.
+    // committed; for this host, after `told`. While a change is pending, amend() this host instead.
     coord::Task<Verdict> set(DrainTarget target, std::optional<Drain> drain);
 
     // Whether anything is drained on that host, even while its agent is not running.

@@ -98,16 +98,21 @@ bool EarlierRelease::has_run_last() const {
 
 std::optional<DrainChange>
 EarlierRelease::take_over(const std::map<std::string, std::string>& lines) {
-    if (lines.empty()) return std::nullopt;
     read_file();
-    if (auto found = has_run_last() ? read_maintenance(lines) : std::nullopt) {
+    if (auto found = !lines.empty() && has_run_last() ? read_maintenance(lines) : std::nullopt) {
         found->host = complete(found->host, known_.host);
         for (auto& [id, drain] : found->services) drain = *complete(drain, known_.find(id));
-        wanted_ = std::move(found);
-        file_.put(wanted_key, encode(*wanted_));
-        file_.flush();
+        keep({known_, std::move(*found)});
     }
     return wanted_ ? std::optional(DrainChange{known_, *wanted_}) : std::nullopt;
+}
+
+void EarlierRelease::keep(const DrainChange& change) {
+    known_ = change.before;
+    wanted_ = change.after;
+    file_.put(known_key, encode(known_));
+    file_.put(wanted_key, encode(*wanted_));
+    file_.flush();
 }
 
 void EarlierRelease::confirm(const Drained& drained) {

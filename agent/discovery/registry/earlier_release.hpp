@@ -1,14 +1,16 @@
 #pragma once
-// Finds changes that the first release made to this host's maintenance mode: before an upgrade from
-// it, or after a downgrade to it.
+// Keeps the changes of this host's drains that the ensemble lacks, in drains.json: those made without
+// the core, and those that the first release made to maintenance mode, before an upgrade from it or
+// after a downgrade to it.
 //
-// Fed by:  Registrar, with registrations.json as found at the start, and the ensemble's drains.
+// Fed by:  Registrar, with registrations.json as found at the start, changes made without the core,
+//          and the ensemble's drains.
 // Read by: Registrar, at its start.
 // Thread:  agent. Its file is written like registrations.json.
 // Holds:   the first release rewrites registrations.json at each start, and keeps maintenance only
 //          there: in each service's line, and the host's in the line `node`. It does not touch
 //          drains.json, which has the drains known to the last agent of this release.
-// Errors:  none. A malformed drains.json is ignored.
+// Fails:   durable() returns the error of a write. A malformed drains.json is ignored.
 
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
@@ -31,9 +33,13 @@ public:
                    host::Threads& threads,
                    const std::filesystem::path& data_dir);
 
-    // Returns the drains before and after the first release ran. Returns nothing unless it ran
-    // last, or its changes are not confirmed yet. Call it once, at the start.
+    // Returns the change that the first release has made if it ran last, or else the one that is not
+    // confirmed yet. Call it once, at the start.
     std::optional<DrainChange> take_over(const std::map<std::string, std::string>& lines);
+    // Keeps the change for take_over(), until confirm().
+    void keep(const DrainChange& change);
+    [[nodiscard]] bool has_change() const { return wanted_.has_value(); }
+    coord::Task<coord::Result<void>> durable() { return file_.durable(); }
     // Call it when the ensemble has all changes. `drained`: the drains that it has.
     void confirm(const Drained& drained);
 

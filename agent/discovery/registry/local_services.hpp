@@ -34,6 +34,7 @@ struct Rejection {
         wrong_kind,   // 500: "CheckID … does not have associated TTL"
         limit,        // 429: too many services or checks
         unavailable,  // 500: the coordination core refused the write
+        unpublished,  // 500: it is in force on this host, and waits for the core
         forbidden,    // 403: the caller lacks a right
     };
     Kind kind{};

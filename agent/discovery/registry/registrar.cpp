@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/registrar.hpp"
 
+#include "agent/base/model/field_json.hpp"
 #include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/registrar_state.hpp"
@@ -44,6 +45,7 @@ void Registrar::start() {
     if (auto change = state.earlier.take_over(lines)) {
         state.registrations.set_drained(change->after);
         state.drains.amend(std::move(*change));
+        state.ending_drains.wake();
     }
     if (!state.options.moved_from.empty()) state.registrations.move_from(state.options.moved_from);
     state.unwritten = std::move(changes.keys);
@@ -66,6 +68,7 @@ void Registrar::stop() {
     state_->telling_checks.stop();
     state_->syncing_outputs.stop();
     state_->confirming_drains.stop();
+    state_->ending_drains.stop();
     state_->confirm_drains();
     state_->drains.stop();
     state_->failures.stop();
@@ -114,9 +117,10 @@ coord::Task<Verdict> Registrar::deregister_service(std::string id) {
     assert(state->owner.here());
     const auto drained = state->registrations.drained().find(id);
     auto verdict = co_await withdraw_service(id);
-    if (!drained || verdict) co_return verdict;
-    const DrainTarget target{state->options.node.name, id};
-    co_return co_await state->drains.set(target, std::nullopt);
+    if (!drained || (verdict && verdict->kind != Rejection::Kind::unavailable)) co_return verdict;
+    if (!verdict) co_return co_await state->drain_here(std::move(id), std::nullopt);
+    state->drain_without_core(id, std::nullopt);  // The deregistration waits for the core, too.
+    co_return verdict;
 }
 
 coord::Task<Verdict> Registrar::withdraw_service(std::string id) {
@@ -143,20 +147,16 @@ void Registrar::report_failure(const std::string& id, std::string why) {
 coord::Task<Verdict> Registrar::drain(DrainTarget target, std::optional<Drain> drain) {
     const auto state = state_;
     assert(state->owner.here());
-    const auto& here = state->options.node.name;
-    if (target.node.empty()) target.node = here;
+    if (drain) drain->reason = valid_utf8(drain->reason, reason_bytes_max);
+    if (drain) drain->by = valid_utf8(drain->by, reason_bytes_max);
+    if (!target.node.empty() && target.node != state->options.node.name)
+        co_return co_await state->drains.set(std::move(target), std::move(drain));
     const auto& id = target.service_id;
-    const auto path = id.empty() ? state->registrations.own_path() : state->path_of_service(id);
-    const bool is_here = target.node == here;
-    if (is_here && path.empty() && !state->registrations.drained().find(id)) {
+    if (!id.empty() && !services().contains(id) && !drained().find(id)) {
         state->rejected.add();
         co_return state->registrations.remove_service(id);  // Rejects the unknown id.
     }
-    auto refused = co_await state->drains.set(target, std::move(drain));
-    if (!is_here || path.empty()) co_return refused;
-    const std::string what =
-        id.empty() ? "the drain of the host" : "the drain of service \"" + id + "\"";
-    co_return co_await state->commit(std::move(refused), path, what);
+    co_return co_await state->drain_here(id, std::move(drain));
 }
 
 coord::Task<Verdict> Registrar::drain_for_shutdown(std::optional<Drain> drain) {

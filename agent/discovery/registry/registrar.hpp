@@ -48,6 +48,8 @@ struct RegistrarOptions {
     std::chrono::milliseconds output_sync_interval{300'000};
     std::chrono::milliseconds patience{5'000};  // for the ensemble to take a write
     std::function<std::int64_t()> clock_ms;     // milliseconds since 1970
+    // The same by the core's clock, by which drains end. Empty: clock_ms.
+    std::function<std::int64_t()> core_clock_ms = {};
     std::string moved_from = {};  // the host's address before this start, if it has lost that
     // The steady clock will do for a host that is never suspended.
     std::function<std::chrono::nanoseconds()> since_boot = [] {
@@ -106,6 +108,8 @@ public:
     void report_failure(const std::string& id, std::string why);
     // Drains a service or a whole host, or ends the drain if `drain` is empty. An empty node means
     // this host. Another host's agent follows soon. Deregistration ends a service's drain.
+    // Without the core, a change on this host takes effect here and is stored; it fails as
+    // `unpublished` if the core is not back within `patience`. One on another host is refused.
     coord::Task<Verdict> drain(DrainTarget target, std::optional<Drain> drain);
     // Drains this host while it shuts down. The drain ends with this process, or with a call
     // without `drain`.

@@ -32,6 +32,9 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     void write_lines();
     void apply();
     void set_drained(const Drained& drained, const std::vector<std::string>* changed);
+    coord::Task<Verdict> drain_here(std::string id, std::optional<Drain> drain);
+    Verdict drain_without_core(const std::string& id, std::optional<Drain> drain);
+    void end_unpublished_drains();
     [[nodiscard]] std::string path_of_service(const std::string& id) const;
     [[nodiscard]] std::string path_of_check(const std::string& id) const;
     coord::Task<Verdict> commit(Verdict refused, std::string path, std::string what);
@@ -87,6 +90,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     coord::Loop telling_checks;
     coord::Loop syncing_outputs;
     coord::Loop confirming_drains;
+    coord::Loop ending_drains;
 };
 
 }  // namespace agent::registry

@@ -44,7 +44,9 @@ Registrar::State::State(boost::asio::io_context& io,
              [this](const auto& drained, const auto* changed) {
                  set_drained(drained, changed);
                  apply();
-                 if (!drains.is_amending() && std::exchange(drains_confirmed, false))
+                 // At once: a restart must not repeat a change that others have since taken back.
+                 if (!drains.pending() && earlier.has_change()) earlier.confirm(drained);
+                 if (!drains.pending() && std::exchange(drains_confirmed, false))
                      confirming_drains.wake_after(std::chrono::seconds(1));
                  if (!std::exchange(drained_known, true)) reconciler.on_session_state(session);
              }),
@@ -54,8 +56,11 @@ Registrar::State::State(boost::asio::io_context& io,
           io, "tell checks", {}, [this] { checks_changed(std::exchange(untold_checks, {})); }),
       syncing_outputs(
           io, "sync outputs", {.every = options.output_sync_interval}, [this] { sync_outputs(); }),
-      confirming_drains(io, "confirm drains", {}, [this] { confirm_drains(); }) {
-    for (auto* loop : {&telling_checks, &syncing_outputs, &confirming_drains}) loop->start_asleep();
+      confirming_drains(io, "confirm drains", {}, [this] { confirm_drains(); }),
+      ending_drains(io, "end drains", {}, [this] { end_unpublished_drains(); }) {
+    for (auto* loop : {&telling_checks, &syncing_outputs, &confirming_drains, &ending_drains})
+        loop->start_asleep();
+    if (!options.core_clock_ms) options.core_clock_ms = options.clock_ms;
     add_write_metrics();
 }
 
@@ -240,7 +245,7 @@ void Registrar::State::sync_outputs() {
 // These lines have the whole list, so they are written at most once a second.
 void Registrar::State::confirm_drains() {
     if (std::exchange(drains_confirmed, true)) return;
-    earlier.confirm(registrations.drained());
+    if (!drains.pending()) earlier.confirm(registrations.drained());
     registrations.list_drains();
     write_lines();
 }
