@@ -304,6 +304,12 @@ std::shared_ptr<const NodeView> Catalog::find_node(std::string_view name) const 
     return state_->tree.find_node_in_any_case(name);
 }
 
+std::vector<std::shared_ptr<const NodeView>> Catalog::list_nodes() const {
+    std::vector<std::shared_ptr<const NodeView>> all;
+    for (const auto& [name, node] : state_->tree.nodes()) all.push_back(node);
+    return all;
+}
+
 std::optional<InstanceView> Catalog::find_instance(std::string_view node,
                                                    std::string_view id) const {
     return state_->tree.find_instance(node, id);

@@ -63,6 +63,7 @@ public:
     find_spellings(std::string_view name) const;
     // In any spelling.
     [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
+    [[nodiscard]] std::vector<std::shared_ptr<const NodeView>> list_nodes() const;
     // Not a held one. It takes time for the services of the node.
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
                                                             std::string_view id) const;

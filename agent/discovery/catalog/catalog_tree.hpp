@@ -88,6 +88,7 @@ public:
     [[nodiscard]] std::shared_ptr<const NodeView> find_node(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const NodeView>
     find_node_in_any_case(std::string_view name) const;
+    [[nodiscard]] const coord::Mirror<NodeView>::Entries& nodes() const { return nodes_.entries(); }
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
                                                             std::string_view id) const;
     // Callable from any thread.

@@ -243,7 +243,8 @@ struct Gate::State {
             [this](const auto& name) { return catalog::unite(catalog.find_spellings(name)); },
             [&expected](const auto& name) { return (*expected)[name]; },
             options.clock_ms(),
-            request.settling};
+            request.settling,
+            list_unreached(catalog.list_nodes())};
         Verdict verdict{Answer::wait,
                         request.find_obstacle ? request.find_obstacle(reading->held) : ""};
         if (verdict.why.empty()) verdict = judge(host, permit, situation);

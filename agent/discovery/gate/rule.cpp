@@ -43,7 +43,33 @@ struct Rest {
     bool has_other_host = false;
     std::set<const Permit*> holders = {};  // of instances that serve, or did
     std::string first_holder = {};
+    std::map<std::string, std::size_t> left_on = {};  // staying or settling, by host
 };
+
+// What a service has left for the clients of one host.
+struct ClientView {
+    std::size_t left = 0;
+    bool misses_this_host = false;      // that of the request
+    const Unreached* newest = nullptr;  // of the reports that lower `left`
+};
+
+ClientView view_rest(const std::vector<Unreached>& reports,
+                     const std::string& host,
+                     const std::string& service,
+                     const Rest& rest) {
+    ClientView view{rest.staying + rest.settling};
+    std::set<std::string_view> counted;
+    for (const auto& report : reports) {
+        if (!report.is_about(service) || !counted.insert(report.host).second) continue;
+        view.misses_this_host = view.misses_this_host || report.host == host;
+        const auto there = rest.left_on.find(report.host);
+        if (there == rest.left_on.end()) continue;
+        view.left -= there->second;
+        if (view.newest == nullptr || report.since_ms > view.newest->since_ms)
+            view.newest = &report;
+    }
+    return view;
+}
 
 // A job without a batch may be a backup that takes hours. Only what it really takes out counts.
 bool reserves(const Permit& permit) {
@@ -122,6 +148,7 @@ private:
                 continue;
             const auto age_ms = std::abs(situation_.now_ms - instance.since_ms);
             ++(age_ms < situation_.settling.count() ? rest.settling : rest.staying);
+            if (!situation_.unreached.empty()) ++rest.left_on[std::string(place.first)];
         }
         // An instance may be deregistered while it restarts.
         for (const auto& taken : service.taken) {
@@ -164,7 +191,30 @@ private:
         if (rest.staying < needed)
             return {Answer::wait,
                     "another instance of " + service.name + " has only just begun to serve"};
-        return {};
+        return judge_reach(service.name, rest, needed);
+    }
+
+    // Clients that cannot reach the instances of the request lose nothing. So an unreachable instance
+    // may be restarted, and a host that is cut off from all instances holds up no work.
+    [[nodiscard]] Verdict
+    judge_reach(const std::string& service, const Rest& rest, std::size_t needed) const {
+        Verdict verdict;
+        std::size_t losers = 0;
+        for (const auto& [client, reports] : situation_.unreached) {
+            const auto view = view_rest(reports, host_, service, rest);
+            if (view.left >= needed || (wanted_.reboots && client == host_)) continue;
+            // A report does not say which of this host's instances it means. That is worth a warning.
+            if (view.misses_this_host && !rest.left_on.contains(host_)) continue;
+            if (verdict.why.empty() || !view.misses_this_host)
+                verdict.why = client + " cannot reach " + service + " on " + view.newest->host +
+                              ", and would have " +
+                              (view.left == 0 ? "no instance" : "too few instances") + " left";
+            if (view.misses_this_host) continue;
+            const std::chrono::milliseconds age(situation_.now_ms - view.newest->since_ms);
+            if (++losers > 1 || wanted_.work == Work::drain || age < lone_client_blocks)
+                return {Answer::wait, std::move(verdict.why)};
+        }
+        return verdict;
     }
 
     // Returns a tag that a check gives to an instance of the request, and that no other serving one has.

@@ -1,15 +1,17 @@
 #pragma once
 // Decides whether instances may be taken out of service now.
 //
-// Fed by:  Gate, with the catalog, the expected numbers and the permits of all hosts.
+// Fed by:  Gate, with the catalog, the expected numbers, and the permits and problems of all hosts.
 // Thread:  any; pure functions.
 // Holds:   of a service with several instances, registered or expected, one that serves stays, and
 //          half of the expected number. No more permits are held for it than the largest of their
 //          batches. An instance under a permit does not count as staying. One that does not serve
-//          may always go. The last one with a role, such as a primary, is not drained.
+//          may always go. The last one with a role, such as a primary, is not drained. The
+//          numbers also hold for each host whose clients cannot reach some of the instances.
 
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/gate/permit.hpp"
+#include "agent/discovery/gate/unreached.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -43,7 +45,11 @@ struct Situation {
     std::int64_t now_ms = 0;
     // An instance counts as staying once it has served this long.
     std::chrono::milliseconds settling{};
+    UnreachedByClient unreached = {};
 };
+
+// After this time, a single host that cannot reach instances holds up only drains.
+inline constexpr std::chrono::hours lone_client_blocks{1};
 
 bool serves(const catalog::InstanceView& instance);
 // How many instances of a service with several must go on serving.

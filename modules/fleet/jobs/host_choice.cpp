@@ -1,6 +1,7 @@
 #include "modules/fleet/jobs/host_choice.hpp"
 
 #include "agent/discovery/gate/rule.hpp"
+#include "agent/discovery/gate/unreached.hpp"
 #include "modules/fleet/jobs/selector.hpp"
 
 #include <algorithm>
@@ -162,11 +163,18 @@ void sort_hosts(std::vector<std::string>& hosts) {
     });
 }
 
-// Hosts with an instance that does not serve come first. Those that the gate would stop now come
-// last, when the others may have recovered.
+// Hosts with an instance that does not serve, or that clients cannot reach, come first. Those that the
+// gate would stop now come last, when the others may have recovered.
 void order_for_gate(Job& job, const Fleet& fleet) {
     std::set<std::string_view> broken;
     std::set<std::string_view> needed;
+    const auto unreached = gate::list_unreached(fleet.catalog.nodes);
+    for (const auto& [client, reports] : unreached)
+        for (const auto& report : reports)
+            if (job.services.empty() || std::ranges::any_of(job.services, [&](const auto& name) {
+                    return report.is_about(name);
+                }))
+                broken.insert(report.host);
     for (const auto& service : fleet.catalog.services) {
         const bool is_chosen =
             job.services.empty() ||
