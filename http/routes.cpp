@@ -46,6 +46,7 @@ constexpr Inputs a_body{.has_body = true};
 constexpr Inputs a_server{.values = "id address"};
 constexpr Inputs a_relay{.values = "server"};
 constexpr Inputs a_host{.values = "node"};
+constexpr Inputs a_drained_target{.values = "node", .flags = "connections"};
 constexpr Inputs a_drain{.values = "node reason until", .flags = "now if_safe"};
 constexpr Inputs a_site{.values = "site"};
 constexpr Inputs a_site_drain{.values = "site reason until"};
@@ -209,11 +210,11 @@ constexpr Route table[] = {
 
     {.pattern = "/v1/roster/destinations/", .get = {needs::read_service, get_destinations}},
     {.pattern = "/v1/roster/drain",
-     .get = {needs::read_services, with_parts<get_drain>, a_host},
+     .get = {needs::read_services, with_parts<get_drain>, a_drained_target},
      .put = {needs::change_service, put_drain, a_drain},
      .remove = {needs::change_service, delete_drain, a_host}},
     {.pattern = "/v1/roster/drain/",
-     .get = {needs::read_services, with_parts<get_drain>, a_host},
+     .get = {needs::read_services, with_parts<get_drain>, a_drained_target},
      .put = {needs::change_service, put_drain, a_drain},
      .remove = {needs::change_service, delete_drain, a_host}},
 

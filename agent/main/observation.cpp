@@ -104,7 +104,8 @@ overview::HostWatchOptions Observation::host_options(const extension::Master& ma
         .node = self_.node.name,
         .version = self_.node.version,
         .data_dir = self_.config.data_dir,
-        .find_clients = overview::find_clients,
+        .find_clients =
+            std::bind_front(overview::find_clients, std::cref(self_.environment.network)),
         .clock_ms = wall_clock(self_.environment.clocks),
         .clock_ahead_ms = [this] { return known_.clock.ahead().count(); },
         .metrics =

@@ -8,6 +8,7 @@
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
+#include "http/roster/drain_clients.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -34,12 +35,20 @@ bool is_of(const agent::catalog::InstanceView& instance, const DrainTarget& targ
            (target.service_id.empty() || instance.record.id() == target.service_id);
 }
 
-std::set<std::string> hosts_of(const Api& api, const DrainTarget& target) {
-    std::set<std::string> hosts;
+std::vector<agent::catalog::InstanceView> instances_of_target(const Api& api,
+                                                              const DrainTarget& target) {
+    std::vector<agent::catalog::InstanceView> all;
     for (const auto& [name, service] : api.catalog.services()) {
         for (const auto& instance : service.view->instances)
-            if (is_of(instance, target)) hosts.emplace(instance.record.node());
+            if (is_of(instance, target)) all.push_back(instance);
     }
+    return all;
+}
+
+std::set<std::string> hosts_of(const Api& api, const DrainTarget& target) {
+    std::set<std::string> hosts;
+    for (const auto& instance : instances_of_target(api, target))
+        hosts.emplace(instance.record.node());
     return hosts;
 }
 
@@ -114,11 +123,9 @@ coord::Task<std::variant<DrainTarget, Response>> search_target(Api& api, const R
 }
 
 bool is_out(const Api& api, const DrainTarget& target) {
-    for (const auto& [name, service] : api.catalog.services()) {
-        for (const auto& instance : service.view->instances)
-            if (is_of(instance, target) && (instance.maintenance || instance.draining)) return true;
-    }
-    return false;
+    return std::ranges::any_of(instances_of_target(api, target), [](const auto& instance) {
+        return instance.maintenance || instance.draining;
+    });
 }
 
 // Agents of the first release cannot be drained from other hosts. `out`: true for a drain.
@@ -321,6 +328,11 @@ coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
         if (!is_here) co_return plain(404, "Unknown service ID \"" + target.service_id + "\"");
     }
     auto out = encode(target);
+    if (request.has("connections")) {
+        auto instances = instances_of_target(api, target);
+        auto open = co_await find_drain_clients(api, target.node, std::move(instances));
+        if (!open.empty()) out["Connections"] = std::move(open);
+    }
     auto waits = find_waits(api, target);
     if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
     out["Waits"] = std::move(waits.reasons);

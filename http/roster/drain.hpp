@@ -16,6 +16,7 @@ namespace http {
 // Lists the sources that may still send new clients there:
 // {"Node", "ServiceID", "Waits": ["DNS caches, for 3s"]}.
 // With AskSites, other sites have yet to confirm it, and their DNS caches last for TtlMs after that.
+// With ?connections, it also has Connections: see drain_clients.hpp.
 coord::Task<Response> get_drain(SinkApi& api, const Request& request);
 // Takes `reason`, `until` (a duration) and `now`. Returns Node, ServiceID, and the gate's Warning if
 // it has one. With `if_safe`, a drain that the gate does not allow is refused with 412. Without

@@ -41,6 +41,7 @@ struct SinkParts {
     agent::sinks::Sinks& sinks;
     agent::sinks::SinkReports& sink_reports;
     agent::sinks::PollingSinks& polling_sinks;
+    agent::overview::Questions& questions;  // for the clients of what is drained
 };
 
 struct StatusParts {

@@ -307,12 +307,16 @@ coord::Result<void> close_connections(ConnectionCounts& counts) {
 coord::Result<void> visit_connections(const std::function<void(const TcpConnection&)>& visit) {
     return dump_connections(true, [&](const ::nlmsghdr& message) {
         const auto& socket = content_of<::inet_diag_msg>(message);
-        TcpConnection connection{.peer = find_peer(socket),
-                                 .inode = socket.idiag_inode,
-                                 .user = socket.idiag_uid,
-                                 .control_group = group_of(message),
-                                 .retransmits = socket.idiag_retrans != 0,
-                                 .has_unread_data = socket.idiag_rqueue != 0};
+        TcpConnection connection{
+            .peer = find_peer(socket),
+            .inode = socket.idiag_inode,
+            .user = socket.idiag_uid,
+            .control_group = group_of(message),
+            .retransmits = socket.idiag_retrans != 0,
+            .has_unread_data = socket.idiag_rqueue != 0,
+            .own = read_endpoint(socket.idiag_family, socket.id.idiag_src, socket.id.idiag_sport),
+            .is_established = socket.idiag_state == TCP_ESTABLISHED,
+            .has_freebind = opener_of(message).has_freebind};
         if (const auto state = attribute_of<TcpInfoWords>(message, INET_DIAG_INFO))
             take_times(*state, connection);
         visit(connection);
@@ -379,22 +383,6 @@ coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far) {
     });
     if (!asked) return asked.error();
     return opener;
-}
-
-coord::Result<std::vector<Opener>> find_openers(const ConnectionCounts& to) {
-    std::vector<Opener> openers;
-    if (to.empty()) return openers;
-    for (const int family : {AF_INET, AF_INET6}) {
-        auto request = make_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family);
-        request.what.id.idiag_dport = common_port(to);
-        const auto asked = DiagSocket().ask(request, [&](const ::nlmsghdr& message) {
-            if (to.contains(find_peer(content_of<::inet_diag_msg>(message))))
-                openers.push_back(opener_of(message));
-            return openers.size() < connections_max;
-        });
-        if (!asked) return asked.error();
-    }
-    return openers;
 }
 
 std::uint64_t id_of_group(const std::string& control_group) {

@@ -47,6 +47,9 @@ struct TcpConnection {
     // When its last segment came, if only an acknowledgment.
     std::chrono::steady_clock::time_point heard = std::chrono::steady_clock::time_point::min();
     std::chrono::microseconds round_trip{0};  // with its variation; 0: not measured yet
+    Endpoint own = {};
+    bool is_established = true;  // otherwise it connects, or one end has closed it
+    bool has_freebind = false;   // see Opener
 };
 coord::Result<void> visit_connections(const std::function<void(const TcpConnection&)>& visit);
 // Reads /proc/PID/net/tcp or tcp6. Sets only `peer`, `inode` and `user`.
@@ -94,8 +97,6 @@ struct Opener {
 };
 // `near` and `far` as an accepted socket has them. no_such_file_or_directory: not from this host.
 coord::Result<Opener> find_opener(const Endpoint& near, const Endpoint& far);
-// The opener of each established connection to the endpoints that are in `to`.
-coord::Result<std::vector<Opener>> find_openers(const ConnectionCounts& to);
 
 // The kernel's number of a control group: the inode of its directory. 0: there is none.
 std::uint64_t id_of_group(const std::string& control_group);

@@ -8,6 +8,7 @@
 #include "agent/cli/question.hpp"
 #include "agent/cli/refused_writes.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cli/services/open_connections.hpp"
 #include "agent/cli/services/stop_limit.hpp"
 #include "agent/cli/services/unit_drop_in.hpp"
 #include "agent/cli/table.hpp"
@@ -46,6 +47,8 @@ struct DrainOptions {
     bool stopping = false;
     bool now = false;
     bool yes = false;
+    bool connections = false;
+    bool close = false;
     std::string wait;
     std::string reason;
     std::string until;
@@ -216,13 +219,11 @@ int wait_for_clients(const Console& console,
         if (now >= give_up || is_cut) {
             const auto waited =
                 wait && !is_cut ? *wait : std::chrono::floor<std::chrono::seconds>(now - begin);
-            const auto code =
-                complain(console,
-                         "drain",
-                         {exit_late,
-                          "it stays out of service, but after " + net::short_duration(waited) +
-                              " clients may still come from: " + format_waits(target)});
-            return is_cut ? exit_ok : code;  // A unit that stops has not failed.
+            return complain(console,
+                            "drain",
+                            {exit_late,
+                             "it stays out of service, but after " + net::short_duration(waited) +
+                                 " clients may still come from: " + format_waits(target)});
         }
         boost::asio::io_context io;
         boost::asio::steady_timer(io, asking_pause).wait();
@@ -403,9 +404,28 @@ int undrain_site(const Console& console, const DrainOptions& options) {
     return exit_ok;
 }
 
+// Waits until no new clients come, and then looks at those that are connected.
+int wait_until_unused(const Console& console, const DrainOptions& options) {
+    const auto begin = Clock::now();
+    if (const auto failed = wait_for_clients(console, options); failed != exit_ok) return failed;
+    if (options.stopping && !options.connections && !options.close) return exit_ok;
+    console.out << "no more new clients\n" << std::flush;
+    auto path = path_of(options);
+    add_parameter(path, "connections", "true");
+    OpenConnectionsPlan plan{.ask = [&] { return send(options, "GET", path); },
+                             .http_addr = options.http_addr,
+                             .closes = options.close};
+    if (options.connections) {
+        const auto wait = net::parse_duration(options.wait);
+        const auto give_up = wait ? begin + *wait : Clock::now() + wait_default;
+        plan.wait_until = options.end ? std::min(give_up, *options.end - asking_pause) : give_up;
+    }
+    return settle_connections(console, plan);
+}
+
 int drain(const Console& console, const DrainOptions& options) {
     if (options.is_site) return drain_site(console, options);
-    if (options.stopping) return wait_for_clients(console, options);
+    if (options.stopping) return wait_until_unused(console, options);
     if (options.id.empty() && !may_drain_host(console, options))
         return complain(console, "drain", {exit_failed, "nothing was drained"});
     auto path = path_of(options);
@@ -423,10 +443,9 @@ int drain(const Console& console, const DrainOptions& options) {
     waiting.node = std::get<Target>(target).node;
     waiting.all = false;
     const auto wait = net::parse_duration(waiting.wait);
-    if (wait ? wait->count() == 0 : options.now) return exit_ok;
-    if (const auto failed = wait_for_clients(console, waiting); failed != exit_ok) return failed;
-    console.out << "no more new clients\n";
-    return exit_ok;
+    const bool is_hasty = wait ? wait->count() == 0 : options.now;
+    if (is_hasty && !options.connections && !options.close) return exit_ok;
+    return wait_until_unused(console, waiting);
 }
 
 int undrain(const Console& console, const DrainOptions& options) {
@@ -551,6 +570,13 @@ void add_drain_command(CLI::App& app, Choice& choice) {
                   options->stopping,
                   "For ExecStop=: only wait, because the unit's end takes it out of service")
         ->needs("--unit");
+    out->add_flag(
+           "--connections", options->connections, "Also wait until its open connections have ended")
+        ->excludes("--site");
+    out->add_flag("--close",
+                  options->close,
+                  "Then close the connections that are left (as root, on its host)")
+        ->excludes("--site");
     add_duration(*out,
                  "--wait",
                  options->wait,

@@ -2,6 +2,8 @@
 
 #include "agent/base/host/callers.hpp"
 #include "agent/base/model/field_json.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/net/interfaces.hpp"
 
 #include <algorithm>
 #include <map>
@@ -10,19 +12,65 @@
 #include <utility>
 
 namespace agent::overview {
+namespace {
+
+// Sorts the clients, and sums up those beyond the limit in one that has no name.
+template <class Client>
+void keep_busiest(std::vector<Client>& clients) {
+    std::ranges::stable_sort(clients, std::greater(), &Client::connections);
+    if (clients.size() <= client_units_max) return;
+    Client others;
+    for (; clients.size() >= client_units_max; clients.pop_back())
+        others.connections += clients.back().connections;
+    clients.push_back(others);
+}
+
+std::vector<ClientAddress> sum_callers(const std::set<host::Endpoint>& peers) {
+    std::map<std::string, std::uint32_t> counts;
+    for (const auto& peer : peers) ++counts[peer.address().to_string()];
+    std::vector<ClientAddress> callers;
+    for (const auto& [address, count] : counts) callers.push_back({address, count});
+    keep_busiest(callers);
+    return callers;
+}
+
+// The connections of a container with a network of its own pass this host's sockets by.
+bool sees_all_clients(const host::Network& network, const std::set<host::Endpoint>& instances) {
+    const auto own = network.list_addresses();
+    const bool has_containers = network.has_container_links();
+    return std::ranges::all_of(instances, [&](const host::Endpoint& at) {
+        return at.address().is_loopback() ||
+               (!has_containers && net::find_address(own, at.address().to_string()) != nullptr);
+    });
+}
+
+}  // namespace
+
+std::vector<InstanceAddress> addresses_of(const catalog::InstanceView& instance) {
+    std::set<InstanceAddress> all;
+    const auto add = [&](const std::string& text, std::uint16_t port) {
+        boost::system::error_code is_name;
+        const auto address = boost::asio::ip::make_address(text, is_name);
+        if (is_name || port == 0) return;
+        all.insert({text, port, std::string(address.is_loopback() ? instance.record.node() : "")});
+    };
+    const auto service = instance.record.unpack().service;
+    const std::string main_address(instance.address());
+    const auto [first, second] = catalog::lan_addresses(instance);
+    for (const auto& text : {main_address, first, second}) {
+        add(text, service.port);
+        for (const auto& named : service.ports) add(text, named.port);
+    }
+    for (const auto& [tag, tagged] : service.tagged_addresses)
+        if (tag != "lan" && tag != "wan" && is_dns_label(tag))
+            add(tagged.address.empty() ? main_address : tagged.address, tagged.port);
+    return {all.begin(), all.end()};
+}
 
 std::vector<InstanceAddress> addresses_of(const catalog::ServiceView& service) {
     std::set<InstanceAddress> all;
-    for (const auto& instance : service.instances) {
-        const auto [first, second] = catalog::lan_addresses(instance);
-        for (const auto& text : {std::string(instance.address()), first, second}) {
-            boost::system::error_code is_name;
-            const auto address = boost::asio::ip::make_address(text, is_name);
-            if (is_name || instance.record.port() == 0) continue;
-            const auto only_on = address.is_loopback() ? instance.record.node() : "";
-            all.insert({text, instance.record.port(), std::string(only_on)});
-        }
-    }
+    for (const auto& instance : service.instances)
+        for (auto& address : addresses_of(instance)) all.insert(std::move(address));
     return {all.begin(), all.end()};
 }
 
@@ -50,33 +98,61 @@ std::vector<ClientUnit> sum_clients(const std::vector<host::Opener>& connections
     std::vector<ClientUnit> units;
     units.reserve(by_name.size());
     for (const auto& [names, count] : by_name) units.push_back({names.first, names.second, count});
-    std::ranges::stable_sort(units, std::greater(), &ClientUnit::connections);
-    if (units.size() <= client_units_max) return units;
-    ClientUnit others;
-    for (; units.size() >= client_units_max; units.pop_back())
-        others.connections += units.back().connections;
-    units.push_back(others);
+    keep_busiest(units);
     return units;
 }
 
-Clients find_clients(const std::vector<InstanceAddress>& instances, const std::string& node) {
-    host::ConnectionCounts wanted;
+Clients find_clients(const host::Network& network,
+                     const std::vector<InstanceAddress>& instances,
+                     const std::string& node) {
+    std::set<host::Endpoint> wanted;
     for (const auto& [text, port, only_on] : instances) {
         boost::system::error_code is_name;
         const auto address = boost::asio::ip::make_address(text, is_name);
-        if (!is_name && (only_on.empty() || only_on == node)) wanted[{address, port}] = 0;
+        if (!is_name && (only_on.empty() || only_on == node)) wanted.emplace(address, port);
     }
-    auto connections = host::find_openers(wanted);
-    if (!connections) return {.why = connections.error().message()};
-    std::erase_if(*connections, [agent_user = ::geteuid()](const host::Opener& opener) {
-        return !opener.is_open || (opener.has_freebind && opener.user == agent_user);
+    if (wanted.empty()) return {};
+    std::vector<host::Opener> openers;
+    std::set<host::Endpoint> of_this_host;  // the clients' ends
+    std::set<host::Endpoint> peers;
+    const auto agent_user = ::geteuid();
+    const auto listed = network.visit_connections([&](const host::TcpConnection& one) {
+        if (one.is_established && wanted.contains(one.own) && peers.size() < host::connections_max)
+            peers.insert(one.peer);
+        if (!wanted.contains(one.peer) || of_this_host.size() >= host::connections_max) return;
+        of_this_host.insert(one.own);
+        const bool is_check = one.has_freebind && one.user == agent_user;
+        if (one.is_established && one.inode != 0 && !is_check)
+            openers.push_back({.user = one.user, .control_group = one.control_group});
     });
-    if (connections->empty()) return {};
+    if (!listed) return {.why = listed.error().message()};
+    for (const auto& end : of_this_host) peers.erase(end);
+    Clients clients{.callers = sum_callers(peers),
+                    .is_complete = sees_all_clients(network, wanted)};
+    if (openers.empty()) return clients;
     auto groups = host::list_control_groups();
-    return {sum_clients(*connections, [&](const host::Opener& opener) {
+    clients.units = sum_clients(openers, [&](const host::Opener& opener) {
         return ClientUnit{innermost_unit(groups[opener.control_group]),
                           host::name_of_user(opener.user)};
-    })};
+    });
+    return clients;
+}
+
+std::vector<HostClient> join_clients(const std::map<std::string, std::vector<ClientUnit>>& units,
+                                     std::map<std::string, std::uint32_t> callers) {
+    std::vector<HostClient> all;
+    for (const auto& [name, of_host] : units) {
+        auto& unnamed = callers[name];
+        for (const auto& unit : of_host) {
+            all.push_back({name, unit});
+            unnamed -= std::min(unnamed, unit.connections);
+        }
+    }
+    for (const auto& [name, count] : callers)
+        if (count > 0) all.push_back({name, {.connections = count}});
+    std::ranges::stable_sort(
+        all, std::greater(), [](const auto& one) { return one.unit.connections; });
+    return all;
 }
 
 }  // namespace agent::overview

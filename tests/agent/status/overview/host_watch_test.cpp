@@ -9,6 +9,10 @@
 namespace agent::overview {
 namespace {
 
+Clients find_clients_here(const std::vector<InstanceAddress>& instances, const std::string& node) {
+    return find_clients(host::linux_network(), instances, node);
+}
+
 TEST(HostWatch, publishes_conditions_once_and_answers) {
     boost::asio::io_context io;
     std::vector<Conditions> published;
@@ -20,7 +24,7 @@ TEST(HostWatch, publishes_conditions_once_and_answers) {
         {.node = "host1",
          .version = "0.3.0",
          .data_dir = "/tmp",
-         .find_clients = find_clients,
+         .find_clients = find_clients_here,
          .clock_ms = [] { return 1; },
          .clock_ahead_ms = [] { return -90'000; },
          .metrics = [] { return std::vector<coord::Metric>(); },
@@ -59,7 +63,7 @@ TEST(HostWatch, many_questions_for_a_full_disk_share_the_metrics) {
                    {.node = "host1",
                     .version = {},
                     .data_dir = "/tmp",
-                    .find_clients = find_clients,
+                    .find_clients = find_clients_here,
                     .clock_ms = [] { return 1; },
                     .clock_ahead_ms = [] { return 0; },
                     .metrics = read_metrics,
@@ -86,7 +90,7 @@ TEST(HostWatch, tries_a_write_only_if_asked_and_shows_a_refusal) {
                    {.node = "host1",
                     .version = {},
                     .data_dir = "/tmp",
-                    .find_clients = find_clients,
+                    .find_clients = find_clients_here,
                     .clock_ms = [] { return 5; },
                     .clock_ahead_ms = [] { return 90'000; },
                     .metrics = [] { return std::vector<coord::Metric>(); },
@@ -119,7 +123,7 @@ TEST(HostWatch, shows_a_write_without_an_answer_until_it_has_one) {
                    {.node = "host1",
                     .version = {},
                     .data_dir = "/tmp",
-                    .find_clients = find_clients,
+                    .find_clients = find_clients_here,
                     .clock_ms = [] { return 5; },
                     .clock_ahead_ms = [] { return 0; },
                     .metrics = [] { return std::vector<coord::Metric>(); },
