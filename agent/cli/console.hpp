@@ -27,7 +27,7 @@ enum ExitCode : int {
     exit_withdrawn = 5,     // a pushed version failed on a host, and all went back
     exit_partly = 6,        // a pushed version is decided, but hosts fell silent
     exit_no_core = 69,      // a command with a session of its own cannot reach an agent or the core
-    exit_late = 75,         // not done within --wait
+    exit_late = 75,         // not done within --wait, or not published yet
     exit_lost = 76,         // a lock was lost while the program ran
     exit_cannot_run = 127,  // the program after -- cannot be started, as shells have it
 };

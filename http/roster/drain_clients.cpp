@@ -142,6 +142,7 @@ coord::Task<boost::json::object> find_drain_clients(
         own.emplace_back(boost::json::object{{"Address", text(at.address)}, {"Port", at.port}});
     out["Count"] = count;
     out["Clients"] = std::move(rows);
+    out["Complete"] = search.is_complete;
     out["Why"] = text(search.why);
     out["Addresses"] = std::move(own);
     co_return out;

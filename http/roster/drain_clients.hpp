@@ -18,7 +18,8 @@
 
 namespace http {
 
-// Returns {"Count", "Clients", "Why", "Addresses"}, or an empty object if no instance has a port.
+// Returns {"Count", "Clients", "Complete", "Why", "Addresses"}.
+// The object is empty if no instance has a port.
 coord::Task<boost::json::object> find_drain_clients(
     SinkApi& api, std::string node, std::vector<agent::catalog::InstanceView> instances);
 

@@ -34,7 +34,8 @@ constexpr std::chrono::milliseconds second_look_after{300};
 constexpr std::chrono::seconds connections_pause{1};
 
 struct OpenConnections {
-    bool is_listed = false;  // not if the instances have no port
+    bool is_listed = false;    // not if the instances have no port
+    bool is_complete = false;  // it also has clients on hosts without an agent
     std::int64_t count = 0;
     std::vector<Row> clients = {};
     std::string why = {};  // there may be more
@@ -62,6 +63,7 @@ host::Endpoint read_instance_address(const JsonReader& in) {
 OpenConnections read_open_connections(const JsonReader& reply) {
     auto open = read_inner(reply, "Connections", [](const JsonReader& in) {
         return OpenConnections{.is_listed = in.find("Count") != nullptr,
+                               .is_complete = in.flag("Complete"),
                                .count = in.number("Count"),
                                .clients = read_list(in, "Clients", read_connected),
                                .why = in.text("Why"),
@@ -156,7 +158,9 @@ int settle_connections(const Console& console, const OpenConnectionsPlan& plan) 
         open = watch_connections(plan, soon());
     }
     if (open.is_clear()) {
-        if (open.is_listed) console.out << "no connections are open\n";
+        if (open.is_listed)
+            console.out << (open.is_complete ? "no connections are open\n"
+                                             : "no agent sees an open connection\n");
         return exit_ok;
     }
     if (plan.wait_until || plan.closes)

@@ -117,9 +117,11 @@ coord::Task<Verdict> Registrar::deregister_service(std::string id) {
     assert(state->owner.here());
     const auto drained = state->registrations.drained().find(id);
     auto verdict = co_await withdraw_service(id);
-    if (!drained || (verdict && verdict->kind != Rejection::Kind::unavailable)) co_return verdict;
+    if (!drained) co_return verdict;
     if (!verdict) co_return co_await state->drain_here(std::move(id), std::nullopt);
-    state->drain_without_core(id, std::nullopt);  // The deregistration waits for the core, too.
+    const bool waits_for_core = verdict->kind == Rejection::Kind::unavailable &&
+                                state->client.state() != coord::SessionState::connected;
+    if (waits_for_core) state->drain_without_core(id, std::nullopt);
     co_return verdict;
 }
 

@@ -73,12 +73,11 @@ Verdict Registrar::State::drain_without_core(const std::string& id, std::optiona
     return {};
 }
 
-// Drains ends those that the ensemble has.
+// A drain that is in the ensemble ends there.
 void Registrar::State::end_unpublished_drains() {
-    const auto change = drains.pending();
-    if (!change) return;
-    for (const auto& id : change->changed()) {
-        const auto until_ms = change->after.find(id).value_or(Drain()).until_ms;
+    const auto change = drains.pending().value_or(DrainChange());
+    for (const auto& id : change.changed()) {
+        const auto until_ms = change.after.find(id).value_or(Drain()).until_ms;
         if (until_ms == 0) continue;
         const std::chrono::milliseconds left(until_ms - options.core_clock_ms());
         if (left.count() > 0)

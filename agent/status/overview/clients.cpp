@@ -34,7 +34,7 @@ std::vector<ClientAddress> sum_callers(const std::set<host::Endpoint>& peers) {
     return callers;
 }
 
-// The connections of a container with a network of its own pass this host's sockets by.
+// The host's list lacks the sockets of a container that has a network of its own.
 bool sees_all_clients(const host::Network& network, const std::set<host::Endpoint>& instances) {
     const auto own = network.list_addresses();
     const bool has_containers = network.has_container_links();
