@@ -11,7 +11,7 @@ import unittest
 from kazoo.client import KazooClient
 import cases
 import needs
-from roster import BINARY, Agent, wait_until
+from roster import BINARY, Agent, absent_if_asked, wait_until
 
 # As written by an agent of the first release.
 NODE_OF_FIRST_RELEASE = (b'{"name":"old","id":"6d1c2b7e-0000-4000-8000-000000000001","address":"127.0.0.1","datacenter":"dc1",'
@@ -142,8 +142,35 @@ class Drain(unittest.TestCase):
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         client = self.enterContext(socket.create_connection(listener.getsockname()))
         self.near.put("/v1/agent/service/register", {"Name": "db", "Address": "127.0.0.1", "Port": listener.getsockname()[1]})
-        self.roster(0, "drain", "db")
+        self.enterContext(listener.accept()[0])
+        self.assertRegex(self.roster(0, "drain", "db"), r"(?s)warning: .*\n +near .* 1\n")
         return client
+
+    def test_the_command_can_wait_for_connections(self):
+        client = self.drain_with_a_connection()
+        self.roster(75, "drain", "db", "--connections", "--wait", "100ms")
+        client.close()
+        self.assertNotIn("warning", self.roster(0, "drain", "db", "--connections"))
+
+    @needs.root
+    def test_the_command_can_close_connections(self):
+        client = self.drain_with_a_connection()
+        self.roster(0, "drain", "db", "--close")
+        with self.assertRaises(ConnectionError):
+            client.recv(1)
+
+    @absent_if_asked
+    def test_without_the_core_a_host_drains_its_own_service_and_publishes_that_later(self):
+        core = self.near.coord
+        self.near.kill()
+        wait_until("far has lost the core", lambda: self.far.get("/v1/health/service/web?stale").headers["X-Consul-KnownLeader"] == "false")
+        self.roster(1, "drain", "web-81", "--http-addr", str(self.far.http_port))
+        self.roster(75, "drain", "web-82", "--http-addr", str(self.far.http_port))
+
+        self.near.arguments[self.near.arguments.index("--coord-listen") + 1] = core
+        self.near.start()
+        self.expect_answered([81])
+        wait_until("the journal has it", lambda: "drained" in [entry["Change"] for entry in self.far.get("/v1/roster/journal?name=web").json()])
 
     def test_remaining_connections_are_counted(self):
         self.drain_with_a_connection()

@@ -270,7 +270,7 @@ class OneAgent(unittest.TestCase, Covering):
         for target in ("drain/web?node=_agent", "drain?node=test-host"):
             api.expect(200, "PUT", f"{target}&reason=test&until=1h&now&if_safe")
             api.expect(400, "PUT", f"{target}&until=never")
-            api.get(target)
+            api.get(f"{target}&connections")
             api.expect(200, "DELETE", target)
         for method in ("GET", "PUT", "DELETE"):
             api.expect(404, method, "drain/nothing")

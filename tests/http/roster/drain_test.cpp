@@ -87,6 +87,35 @@ TEST(DrainApi, names_what_may_still_send_clients) {
     EXPECT_TRUE(waits[0].as_string().starts_with("DNS caches, for ")) << waits[0];
 }
 
+TEST(DrainApi, drains_on_this_host_without_the_core_and_says_so) {
+    AgentFace face;
+    add_service(face);
+    face.stop_core();
+    const auto is_drained = [&] {
+        return face.json("/v1/agent/checks").as_object().contains("_service_draining:web-1");
+    };
+    ASSERT_EQ(face.put("/v1/roster/drain/web-1?if_safe").status, 412);
+    EXPECT_FALSE(is_drained());
+
+    const auto reply = face.put("/v1/roster/drain/web-1");
+
+    EXPECT_EQ(reply.status, 500);
+    EXPECT_EQ(agent::net::read_api_error(reply.body), ApiError::unpublished);
+    EXPECT_TRUE(is_drained());
+    EXPECT_FALSE(face.json("/v1/roster/drain/web-1").at("Waits").as_array().empty());
+}
+
+TEST(DrainApi, says_if_it_cannot_list_connections) {
+    const AgentFace face;
+    add_service(face);
+    face.put("/v1/agent/service/register", R"({"Name":"db","Address":"db.example","Port":5432})");
+
+    EXPECT_FALSE(
+        face.json("/v1/roster/drain/web-1?connections").as_object().contains("Connections"))
+        << "it has no port";
+    EXPECT_NE(face.json("/v1/roster/drain/db?connections").at("Connections").at("Why"), "");
+}
+
 TEST(DrainApi, refuses_what_is_not_there_or_not_clear) {
     const AgentFace face;
     add_service(face);

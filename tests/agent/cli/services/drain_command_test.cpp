@@ -30,7 +30,8 @@ TEST(DrainCommand, drains_and_waits_until_nothing_sends_clients) {
     EXPECT_EQ(fake.requests(),
               (Requests{"PUT /v1/roster/drain/web%2F1?reason=new%20kernel&until=2h",
                         "GET /v1/roster/drain/web%2F1?node=h2",
-                        "GET /v1/roster/drain/web%2F1?node=h2"}));
+                        "GET /v1/roster/drain/web%2F1?node=h2",
+                        "GET /v1/roster/drain/web%2F1?node=h2&connections=true"}));
 }
 
 TEST(DrainCommand, refuses_an_end_that_is_no_time_or_is_over) {
@@ -59,6 +60,21 @@ TEST(DrainCommand, a_unit_stands_for_its_services) {
     EXPECT_EQ(asked.at(1), "GET /v1/roster/drain/web");
     EXPECT_EQ(asked.at(3), "DELETE /v1/roster/drain/db");
     EXPECT_EQ(asked.size(), 6U);
+}
+
+TEST(DrainCommand, changes_all_services_of_a_unit_without_the_core_and_is_late) {
+    tests::FakeAgent fake([](const auto& request, const auto&) {
+        if (request != "GET /v1/agent/services")
+            return tests::FakeReply{500, "Not published yet: x"};
+        return tests::FakeReply{200, R"({"a":{"Unit":"web.service"},"b":{"Unit":"web.service"}})"};
+    });
+
+    for (const auto* command : {"drain", "undrain"})
+        EXPECT_EQ(
+            tests::run_command({command, "--unit", "web", "--http-addr", fake.address()}).code,
+            agent::cli::exit_late);
+
+    EXPECT_EQ(fake.requests().size(), 6U);
 }
 
 TEST(DrainCommand, names_what_it_still_waits_for) {

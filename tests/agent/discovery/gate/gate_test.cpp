@@ -90,6 +90,20 @@ TEST_F(Gates, minds_the_expected_number) {
     EXPECT_EQ(take(first), Answer::wait);
 }
 
+TEST_F(Gates, the_unreachable_instance_goes_and_the_other_stays) {
+    NodeRecord of_clients;
+    of_clients.name = "host3";
+    of_clients.problems = {
+        {.name = "instance_unreachable", .text = "x", .about = "host2", .since_ms = steady_ms()}};
+    run_task(
+        io,
+        first.client.create(node_path("host3"), encode(of_clients), coord::CreateMode::persistent))
+        .value();
+
+    EXPECT_EQ(take(first), Answer::wait);
+    EXPECT_EQ(take(second), Answer::go);
+}
+
 TEST_F(Gates, the_last_instance_stays_for_a_while_after_the_others_were_lost) {
     const auto path = expectations::expectation_path("web");
     run_task(io, first.client.remove(second.path)).value();

@@ -38,7 +38,8 @@ protected:
                       [this](const auto& name) { return make_service(name); },
                       [this](const auto&) { return expected; },
                       1000,
-                      settling});
+                      settling,
+                      unreached});
     }
     [[nodiscard]] bool may_go() const { return verdict().may_go(); }
 
@@ -47,6 +48,7 @@ protected:
     Permit wanted{.holder = "me", .instances = {{"web", "web-1"}}};
     std::size_t expected = 0;
     std::chrono::milliseconds settling{};
+    UnreachedByClient unreached;
 };
 
 TEST_F(GateRule, the_last_of_several_stays_and_the_only_one_goes) {
@@ -173,6 +175,51 @@ TEST_F(GateRule, a_host_with_all_instances_is_only_warned) {
     wanted.is_whole_host = true;
     EXPECT_TRUE(may_go());
     EXPECT_EQ(verdict().service, "web");
+}
+
+TEST_F(GateRule, the_last_instance_that_a_host_can_reach_stays) {
+    place("abc");
+    unreached = {{"x", {{"b", "web"}}}, {"y", {{"c", "web"}, {"b", "db"}}}};
+    EXPECT_EQ(verdict(), Verdict()) << "each host has one left";
+    expected = 3;
+    EXPECT_FALSE(may_go());
+
+    expected = 0;
+    unreached["x"].push_back({"c", ""});
+    EXPECT_FALSE(may_go());
+}
+
+TEST_F(GateRule, a_host_that_cannot_reach_the_instance_does_not_hold_it_up) {
+    place("ab");
+    unreached = {{"x", {{"a", "web"}}}, {"cut off", {{"a", ""}, {"b", ""}}}};
+    EXPECT_EQ(verdict(), Verdict());
+
+    place("aa");
+    EXPECT_TRUE(may_go());
+    EXPECT_EQ(verdict().service, "web") << "a warning: the report may mean the other instance";
+}
+
+TEST_F(GateRule, a_single_host_holds_up_only_drains_after_an_hour) {
+    place("ab");
+    const auto long_ago = 1000 - std::chrono::milliseconds(lone_client_blocks).count();
+    unreached = {{"x", {{"b", "web", long_ago}}}};
+    EXPECT_TRUE(may_go());
+    EXPECT_NE(verdict().why, "");
+
+    wanted.work = Work::drain;
+    EXPECT_FALSE(may_go());
+    wanted.work = Work::job;
+    unreached["y"] = unreached["x"];
+    EXPECT_FALSE(may_go());
+}
+
+TEST_F(GateRule, a_reboot_does_not_wait_for_the_clients_of_its_own_host) {
+    place("ab");
+    unreached = {{"a", {{"b", "web"}}}};
+    EXPECT_FALSE(may_go());
+
+    wanted.reboots = true;
+    EXPECT_TRUE(may_go());
 }
 
 TEST_F(GateRule, an_instance_stays_once_balancers_have_it) {

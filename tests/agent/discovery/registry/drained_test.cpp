@@ -18,6 +18,19 @@ TEST(Drained, comes_back_from_its_json) {
     EXPECT_EQ(encode(Drained{}), "{}");
 }
 
+TEST(DrainChange, sets_what_it_was_given_whatever_the_list_has_by_then) {
+    const Drained seen{.host = {}, .services = {{"same", Drain{"a"}}, {"theirs", Drain{"a"}}}};
+    DrainChange change{seen, seen};
+    change.set("same", Drain{"a"});
+    change.set("", Drain{"kernel"});
+    change.set("", {});
+    Drained list{.host = Drain{"kernel"}, .services = {{"new", Drain{"b"}}}};
+
+    change.apply(list);
+
+    EXPECT_EQ(list, (Drained{.host = {}, .services = {{"new", Drain{"b"}}, {"same", Drain{"a"}}}}));
+}
+
 TEST(Drained, is_written_as_earlier_releases_read_it) {
     Drained drained{.host = Drain{.reason = "kernel"}, .services = {}};
     drained.services["a"] = drained.services["b\"/"] = {.reason = "x"};

@@ -142,7 +142,16 @@ TEST_F(EarlierReleaseTest, needs_no_file_that_can_be_read) {
 
     EXPECT_EQ(apply(start(lines_of_first_release()), {}), only("web-2", broken_disk));
     EXPECT_EQ(apply(start(lines_of_first_release()), {}), only("web-2", broken_disk));
+    release_->confirm({});
     EXPECT_FALSE(start({}));
+}
+
+TEST_F(EarlierReleaseTest, keeps_a_change_of_a_host_without_registrations) {
+    const Drained host_drained{.host = broken_disk, .services = {}};
+    start({});
+    release_->keep({host_drained, {}});
+
+    EXPECT_EQ(apply(start({}), host_drained), Drained{});
 }
 
 }  // namespace

@@ -142,6 +142,73 @@ TEST_F(RegistrarRestartTest, keeps_the_maintenance_of_the_first_release) {
     EXPECT_FALSE(agent.read_instance("web", "web-2", "host1")->drain) << "it has ended";
 }
 
+// The agent has the services web and db, and db is drained. Then the core stops.
+class DrainWithoutCore : public RegistrarTest {
+protected:
+    DrainWithoutCore() {
+        agent.emplace(io, settings()).start();
+        EXPECT_FALSE(agent->add(test_service("web", "web")));
+        EXPECT_FALSE(agent->add(test_service("db", "db")));
+        EXPECT_FALSE(drain({"", "db"}, Drain{"disk"}));
+        core.stop();
+        restart();
+    }
+    void restart() {
+        auto hasty = settings();
+        hasty.patience = std::chrono::milliseconds(10);
+        agent.emplace(io, hasty).start();
+    }
+    std::optional<Kind> drain(const DrainTarget& target, const std::optional<Drain>& wanted) {
+        const auto verdict = run_task(io, agent->registrar().drain(target, wanted));
+        return verdict ? std::optional(verdict->kind) : std::nullopt;
+    }
+    // Whether the list of this host becomes the expected one once the core is back.
+    bool is_published(const Drained& expected) {
+        core.start();
+        if (!agent->await_settled()) return false;
+        const auto deadline = std::chrono::steady_clock::now() + coord::test_patience;
+        while (std::chrono::steady_clock::now() < deadline) {
+            const auto list = agent->read(drained_path("host1"));
+            if (decode_drained(list ? list->data : "{}").value == expected) return true;
+        }
+        return false;
+    }
+
+    std::optional<RunningAgent> agent;
+};
+
+TEST_F(DrainWithoutCore, is_in_force_at_once_outlasts_a_restart_and_is_published_later) {
+    const Drained expected{.host = Drain{"kernel"}, .services = {{"web", Drain{"new"}}}};
+
+    EXPECT_EQ(drain({"", "web"}, Drain{"new"}), Kind::unpublished);
+    EXPECT_EQ(drain({"", "db"}, {}), Kind::unpublished);
+    EXPECT_EQ(drain({}, Drain{"kernel"}), Kind::unpublished);
+
+    EXPECT_EQ(agent->registrar().find_instance("web")->drain, Drain{"new"});
+    EXPECT_FALSE(agent->registrar().find_instance("db")->drain);
+    EXPECT_EQ(agent->registrar().node().drain, Drain{"kernel"});
+    restart();
+    EXPECT_EQ(agent->registrar().drained(), expected);
+    EXPECT_TRUE(is_published(expected));
+    EXPECT_EQ(agent->read_instance("web", "web", "host1")->drain, Drain{"new"});
+}
+
+TEST_F(DrainWithoutCore, leaves_nothing_of_a_drain_that_is_refused_or_has_expired) {
+    EXPECT_EQ(drain({"host2", "web"}, Drain{}), Kind::unavailable);
+    EXPECT_EQ(drain({"", "typo"}, Drain{}), Kind::not_found);
+    EXPECT_EQ(drain({"", "web"}, Drain{.reason = "", .until_ms = 1}), Kind::unpublished);
+
+    EXPECT_TRUE(run_until(io, [&] { return !agent->registrar().find_instance("web")->drain; }));
+    EXPECT_TRUE(is_published({.host = {}, .services = {{"db", Drain{"disk"}}}}));
+    EXPECT_FALSE(agent->read(drained_path("host2")));
+}
+
+TEST_F(DrainWithoutCore, ends_with_its_service) {
+    EXPECT_EQ(agent->remove("db")->kind, Kind::unavailable);
+
+    EXPECT_TRUE(is_published({}));
+}
+
 TEST_F(RegistrarRestartTest, leaves_an_agent_alone_that_has_the_same_name_and_says_where_it_is) {
     RunningAgent first(io, settings());
     first.start();

@@ -152,6 +152,14 @@ TEST_F(HostChoice, with_a_batch_broken_hosts_go_first_and_needed_ones_last) {
     EXPECT_EQ(address({}, {{"all"}, "1"}, fleet).value->hosts.back(), "DB");
 }
 
+TEST_F(HostChoice, with_a_batch_a_host_that_clients_cannot_reach_goes_first) {
+    NodeRecord of_clients;
+    of_clients.problems = {{.name = "instance_unreachable", .about = "web10", .service = "web"}};
+    catalog.nodes.push_back(support::make_node("x", "", of_clients));
+
+    EXPECT_EQ(choose({"service=web"}, "1").value->hosts, (Hosts{"web10", "web2"}));
+}
+
 TEST_F(HostChoice, no_two_servers_are_in_one_batch_or_reboot_together) {
     NodeRecord server;
     server.raft_id = "1";
