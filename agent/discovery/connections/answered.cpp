@@ -11,7 +11,7 @@ bool AnsweredEndpoints::is_in(const catalog::InstanceView* instance, bool is_ope
     if (instance == nullptr) return false;
     std::vector<catalog::Choice> alone{{.instance = instance, .fail_open = is_open}};
     catalog::select(alone, question_);
-    return catalog::is_in(alone.front().rule);
+    return catalog::is_in(is_open ? alone.front().rule : catalog::judge(*instance, question_));
 }
 
 bool AnsweredEndpoints::fails_open(const catalog::InstanceView* instance) const {

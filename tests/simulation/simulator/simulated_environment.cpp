@@ -12,6 +12,7 @@
 #include <csignal>
 #include <map>
 #include <memory>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -33,9 +34,13 @@ host::TcpConnection describe(const Stream& stream) {
     host::TcpConnection connection{
         .peer = {boost::asio::ip::address_v4(stream.remote->ip), stream.remote->port},
         .inode = stream.number,
+        .user = ::geteuid(),
         .retransmits = stream.retransmits(),
         .has_stalled = stream.retransmits() && stream.is_open(),
-        .has_unread_data = !stream.inbox.empty()};
+        .has_unread_data = !stream.inbox.empty(),
+        .own = {boost::asio::ip::address_v4(stream.local.ip), stream.local.port},
+        .is_established = stream.is_open(),
+        .has_freebind = !stream.is_of_program};
     if (stream.heard) connection.heard = std::chrono::steady_clock::now() - (now() - *stream.heard);
     return connection;
 }

@@ -92,6 +92,9 @@ public:
         return {};
     }
     [[nodiscard]] std::optional<std::uint64_t> count_tcp_timeouts() const override { return 0; }
+    [[nodiscard]] std::unique_ptr<host::FailedConnects> watch_failed_connects() const override {
+        return nullptr;
+    }
 
     std::vector<host::TcpConnection> connections;
     bool has_containers = false;
