@@ -37,11 +37,13 @@ Core::Serve serve_on(asio::io_context& io, const Core::Serve& serve) {
 Core::Core(asio::io_context& io,
            const config::Config& config,
            authority::HostMembership& membership,
-           const Embed& embed)
+           const Embed& embed,
+           const host::Clocks& clocks)
     : io_(io),
       config_(config),
       membership_(membership),
-      is_of_cluster_(!membership.cluster().empty()) {
+      is_of_cluster_(!membership.cluster().empty()),
+      clock_(clocks) {
     const auto& connect = config_.coord.connect;
     if (membership.is_waiting()) {
         ensemble_ = "none";
@@ -61,6 +63,7 @@ void Core::serve(Serve http, Serve site) {
 coord::ServerOptions Core::server_options(authority::HostMembership& membership) {
     auto options = core_options(config_);
     membership.complete(options);
+    options.wall_clock_ms = [this] { return clock_.now_ms(); };
     if (options.hosts) {
         options.hosts->serve_http = serve_on(io_, serve_http_);
         options.hosts->serve_site = serve_on(io_, serve_site_);

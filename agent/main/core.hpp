@@ -13,6 +13,7 @@
 #include "agent/cluster/authority/host_membership.hpp"
 #include "agent/cluster/rights/core_gate.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/status/overview/server_clock.hpp"
 #include "coord/client/client.hpp"
 #include "coord/server/backups.hpp"
 #include "coord/server/server.hpp"
@@ -54,7 +55,8 @@ public:
     Core(boost::asio::io_context& io,
          const config::Config& config,
          authority::HostMembership& membership,
-         const Embed& embed);
+         const Embed& embed,
+         const host::Clocks& clocks);
 
     // `http` gets connections of the cluster's hosts to the HTTP API, and `site` those of other
     // sites. Call it before `io` runs.
@@ -78,6 +80,8 @@ public:
     [[nodiscard]] bool is_embedded() const { return embedded_ != nullptr; }
     // No other agent can join this one's core.
     [[nodiscard]] bool is_alone() const { return embedded_ && config_.coord.peer_listen.empty(); }
+    // Null unless embedded.
+    [[nodiscard]] overview::ServerClock* clock() { return embedded_ ? &clock_ : nullptr; }
     // The ensemble whose catalog is in the data directory.
     [[nodiscard]] const std::string& ensemble() const { return ensemble_; }
     [[nodiscard]] coord::ClientOptions client_options();
@@ -101,6 +105,7 @@ private:
     bool is_of_cluster_;  // its servers are in a cluster with an authority
     Serve serve_http_;
     Serve serve_site_;
+    overview::ServerClock clock_;
     std::optional<rights::CoreGate> gate_;  // on the core's thread
     std::unique_ptr<EmbeddedCore> embedded_;
     std::optional<net::Ensemble> foreign_;  // without an embedded core

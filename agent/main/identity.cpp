@@ -27,7 +27,7 @@ const Identity& build_identity(extension::Parts& parts,
         node_record(config, config.node_id.empty() ? data.node_id() : config.node_id));
     auto& disk = *parts.own<std::unique_ptr<coord::Executor>>(environment.threads.make_executor(1));
     auto& hooks = parts.own<extension::Hooks>();
-    auto& core = parts.own<Core>(io, config, membership, process.embed_core);
+    auto& core = parts.own<Core>(io, config, membership, process.embed_core, environment.clocks);
     auto& status = parts.own<host::AgentStatus>(
         io,
         host::AgentStatusOptions{.node = node.name,

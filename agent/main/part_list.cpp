@@ -13,6 +13,7 @@
 #include "agent/main/groups.hpp"
 #include "agent/main/options.hpp"
 #include "agent/status/alerts/majority_watch.hpp"
+#include "agent/status/overview/clock_poll.hpp"
 #include "agent/status/overview/stuck_master.hpp"
 
 #include <chrono>
@@ -24,6 +25,12 @@ namespace agent::main {
 namespace {
 
 using Gets = extension::Parts::Catalog;
+
+void add_clock_poll(const Identity& self, const Knowledge& known) {
+    auto& poll = self.parts.make<overview::ClockPoll>(
+        known.client, self.environment.clocks, self.node.name, self.core.clock());
+    if (known.restored) poll.publish(*narrow(known.restored, catalog::Scope::home));
+}
 
 void add_session(const Identity& self, const Knowledge& known, const OwnServices& own) {
     const auto withdraw = [&]() -> coord::Task<bool> {
@@ -182,7 +189,9 @@ void list_readers(const Groups& groups) {
     if (self.stands_for_master()) parts.add(duties.hosts);
     parts.add(known.dynamic_names);
     parts.make<dns_updates::LeaseReaper>(
-        self.environment.io, known.client, self.node.name, known.known_clock_ms());
+        self.environment.io, known.client, self.node.name, [&clock = known.clock] {
+            return clock.is_known() ? clock.now_before_step_ms() : 0;
+        });
     parts.make<catalog::ClonedHost>(
         self.node,
         [&](auto name) { return known.catalog.find_node(name); },
@@ -203,6 +212,7 @@ void list_writers(const Groups& groups) {
     const bool is_server = self.core.is_embedded();
     const bool may_be_master = self.stands_for_master();
     parts.add(known.clock);
+    add_clock_poll(self, known);
     parts.add(known.keeper, Gets::all_sites);
     parts.add(known.addresses, Gets::plain_names);
     // If the catalog has only a part, the servers keep the journal.

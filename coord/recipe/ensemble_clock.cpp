@@ -1,7 +1,11 @@
 #include "coord/recipe/ensemble_clock.hpp"
 
+#include "coord/base/backoff.hpp"
+#include "coord/base/loop.hpp"
+
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <limits>
 #include <utility>
@@ -13,6 +17,8 @@ using std::chrono::milliseconds;
 
 constexpr std::chrono::minutes look_every{10};
 constexpr milliseconds wrong_min{2000};
+constexpr std::size_t confirmations = 5;
+constexpr milliseconds step_remembered = std::chrono::hours(1);
 constexpr auto not_known = std::numeric_limits<std::int64_t>::min();
 
 }  // namespace
@@ -35,11 +41,19 @@ struct EnsembleClock::State : std::enable_shared_from_this<State> {
         const auto boot = booted_ms.load();
         return boot == not_known ? own_ms() : boot + since_boot_ms();
     }
-    [[nodiscard]] milliseconds ahead() const {
+    [[nodiscard]] milliseconds difference() const {
         const milliseconds by(own_ms() - now_ms());
         return std::chrono::abs(by) < wrong_min ? milliseconds(0) : by;
     }
+    [[nodiscard]] milliseconds ahead() const {
+        return differing < confirmations ? milliseconds(0) : difference();
+    }
+    [[nodiscard]] std::int64_t step_ms() const {
+        return since_boot_ms() < step_until_ms ? last_step_ms : 0;
+    }
     void look();
+    void look_after(milliseconds pause);
+    void watch_own_clock();
     Task<void> measure();
     void note(std::int64_t written_ms, std::int64_t sent, std::int64_t answered);
     void tell();
@@ -52,18 +66,41 @@ struct EnsembleClock::State : std::enable_shared_from_this<State> {
     std::atomic<std::int64_t> booted_ms{not_known};  // when this machine did, by the core's clock
     std::function<void(milliseconds)> told;
     milliseconds last_told{0};
+    milliseconds noticed{0};    // the difference, as of its last change
+    std::size_t differing = 0;  // writes in a row that have found a difference
+    Backoff pauses{std::chrono::seconds(1), look_every};  // between those
+    std::int64_t last_step_ms = 0;                        // of the ensemble's clock, forward
+    std::int64_t step_until_ms = 0;                       // since the boot
     bool stopped = false;
+    Loop watching{client.io(), "own clock", {.every = std::chrono::seconds(1)}, [this] {
+                      watch_own_clock();
+                  }};
 };
 
 void EnsembleClock::State::look() {
     spawn(client.io(), "ensemble clock", [state = shared_from_this()]() -> Task<void> {
         co_await state->measure();
     });
-    timer.expires_after(look_every);
+    look_after(look_every);
+    if (!watching.is_started()) watching.start();
+}
+
+void EnsembleClock::State::look_after(milliseconds pause) {
+    timer.expires_after(pause);
     timer.async_wait([weak = weak_from_this()](const Error& cancelled) {
         const auto state = weak.lock();
         if (!cancelled && state && !state->stopped) state->look();
     });
+}
+
+void EnsembleClock::State::watch_own_clock() {
+    const auto by = difference();
+    if (by == milliseconds(0)) differing = 0;
+    tell();
+    if (std::chrono::abs(by - noticed) < wrong_min) return;
+    noticed = by;
+    pauses.reset();
+    if (by != milliseconds(0)) look();
 }
 
 Task<void> EnsembleClock::State::measure() {
@@ -75,10 +112,19 @@ Task<void> EnsembleClock::State::measure() {
         written = co_await client.set_data(path, "");
     }
     if (stopped) co_return;
+    const bool is_first = booted_ms == not_known;
     if (written)
         note(written->mtime, sent, since_boot_ms());
-    else if (booted_ms == not_known && client.state() == SessionState::connected)
+    else if (is_first && client.state() == SessionState::connected)
         booted_ms = own_ms() - since_boot_ms();
+    noticed = difference();
+    if (noticed == milliseconds(0)) {
+        differing = 0;
+        pauses.reset();
+    } else if (written) {
+        differing += is_first ? confirmations : 1;
+        look_after(pauses.next());
+    }
     tell();
 }
 
@@ -87,7 +133,11 @@ void EnsembleClock::State::note(std::int64_t written_ms, std::int64_t sent, std:
     const auto earliest = written_ms - answered;
     const auto latest = written_ms - sent;
     const auto known = booted_ms.load();
-    if (known < earliest || known > latest) booted_ms = earliest + (latest - earliest) / 2;
+    if (known >= earliest && known <= latest) return;
+    booted_ms = earliest + (latest - earliest) / 2;
+    if (known == not_known || std::chrono::abs(milliseconds(booted_ms - known)) < wrong_min) return;
+    last_step_ms = std::max<std::int64_t>(step_ms() + booted_ms - known, 0);
+    step_until_ms = answered + step_remembered.count();
 }
 
 void EnsembleClock::State::tell() {
@@ -114,9 +164,11 @@ void EnsembleClock::look() {
 void EnsembleClock::stop() {
     state_->stopped = true;
     state_->timer.cancel();
+    state_->watching.stop();
 }
 
 std::int64_t EnsembleClock::now_ms() const { return state_->now_ms(); }
+std::int64_t EnsembleClock::now_before_step_ms() const { return now_ms() - state_->step_ms(); }
 bool EnsembleClock::is_known() const { return state_->booted_ms != not_known; }
 milliseconds EnsembleClock::ahead() const { return state_->ahead(); }
 

@@ -3,7 +3,8 @@
 // a token ends. This host's clock may be wrong.
 //
 // Fed by:  the ensemble, which stamps a write to the znode: at each new connection, then every ten
-//          minutes.
+//          minutes. After a step of this host's clock, at once and then with growing pauses, because
+//          the ensemble's clock may take the same step.
 // Read by: agent.
 // Thread:  the Client's; the time itself is for any thread.
 // Holds:   between two writes the time goes on evenly, even if somebody sets this host's clock.
@@ -25,7 +26,7 @@ public:
 
     // `own_ms`: this host's clock, in milliseconds since 1970 like all times here.
     // `since_boot`: a clock that goes on while the host sleeps, and that nobody can set.
-    // `told`: by how much this host's clock is ahead, whenever that changes by two seconds or more.
+    // `told`: gets ahead(), whenever that changes by two seconds or more.
     EnsembleClock(Client& client,
                   std::string path,
                   std::function<std::int64_t()> own_ms,
@@ -44,9 +45,13 @@ public:
 
     // Before the first answer of the ensemble, this is the time of this host's clock.
     [[nodiscard]] std::int64_t now_ms() const;
+    // The same, but for an hour after the ensemble's clock has stepped forward, without that step.
+    // For what its owner would have renewed in time.
+    [[nodiscard]] std::int64_t now_before_step_ms() const;
     // Whether now_ms() is good enough to end something.
     [[nodiscard]] bool is_known() const;
     // How far this host's clock is ahead of the ensemble's; negative: behind. Zero below two seconds.
+    // A new difference counts only when five writes have confirmed it, which takes 15 seconds.
     [[nodiscard]] std::chrono::milliseconds ahead() const;
 
 private:

@@ -42,6 +42,15 @@ protected:
         ASSERT_TRUE(run_until(io_, [this] { return clock_->is_known(); }));
     }
 
+    // As many times as a new difference needs.
+    void confirm() {
+        for (int i = 0; i < 5; ++i) {
+            clock_->look();
+            ASSERT_TRUE(run_task(io_, client_.sync("/")));
+        }
+        ASSERT_TRUE(run_task(io_, client_.sync("/")));
+    }
+
     std::atomic<std::int64_t> core_ms_{noon_ms};
     std::int64_t own_ms_ = noon_ms;
     RunningCore core_{at_noon()};
@@ -68,7 +77,23 @@ TEST_F(EnsembleClockTest, goes_on_when_somebody_sets_this_hosts) {
     own_ms_ -= std::chrono::milliseconds(3h).count();
 
     EXPECT_NEAR(static_cast<double>(clock_->now_ms()), noon_ms, 60'000);
+    EXPECT_EQ(clock_->ahead(), 0s) << "the core's clock may take the same step";
+    confirm();
     EXPECT_EQ(std::chrono::round<std::chrono::hours>(clock_->ahead()), -3h);
+}
+
+TEST_F(EnsembleClockTest, notices_by_itself_that_all_clocks_have_stepped) {
+    constexpr auto step_ms = std::chrono::milliseconds(3h).count();
+    look();
+
+    own_ms_ += step_ms;
+    core_ms_ += step_ms;
+
+    EXPECT_TRUE(run_until(io_, [this] {
+        EXPECT_EQ(clock_->ahead(), 0s);
+        return clock_->now_ms() > noon_ms + step_ms / 2;
+    }));
+    EXPECT_NEAR(static_cast<double>(clock_->now_before_step_ms()), noon_ms, 60'000);
 }
 
 TEST_F(EnsembleClockTest, is_this_hosts_if_the_core_refuses_to_tell) {
