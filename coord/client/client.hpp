@@ -17,6 +17,7 @@
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/base/result.hpp"
+#include "coord/client/claim.hpp"
 #include "coord/client/client_options.hpp"
 #include "coord/client/ephemeral_room.hpp"
 #include "coord/proto/error.hpp"
@@ -158,6 +159,7 @@ public:
     // operation, it is the zxid of its response. All events up to it have been delivered to
     // `on_event`.
     [[nodiscard]] Zxid last_zxid() const;
+    [[nodiscard]] Claim& claim() { return claim_; }
     [[nodiscard]] boost::asio::io_context& io() const;
     // May be called from any thread.
     [[nodiscard]] std::vector<Metric> metrics() const;
@@ -166,6 +168,7 @@ private:
     friend class Subscription;
 
     std::shared_ptr<ClientSession> session_;
+    Claim claim_;
 };
 
 }  // namespace coord

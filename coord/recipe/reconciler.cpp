@@ -70,6 +70,7 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
     void change(const std::string& path, Presence presence);
     void enqueue(Entries::value_type& entry);
     void pump();
+    void share_claim();
     bool claim_first();
     [[nodiscard]] bool fits(const Entries::value_type& entry) const;
     bool take_room(Entries::value_type& entry);
@@ -126,6 +127,7 @@ struct Reconciler::State : std::enable_shared_from_this<Reconciler::State> {
         SessionId session{};
         std::int32_t version = 0;  // of the claim then; an answer changes it
         Clock::time_point until;
+        bool has_answered = false;
     } asked;
     std::size_t in_flight = 0;
     Complaints complaints;
@@ -149,7 +151,10 @@ void Reconciler::State::enqueue(Entries::value_type& entry) {
 }
 
 void Reconciler::State::pump() {
-    if (stopped || client.state() != SessionState::connected) return;
+    if (stopped) return;
+    share_claim();
+    if (client.state() != SessionState::connected) return;
+    if (options.claim.empty() && !client.claim().is_held()) return;
     while (in_flight < options.in_flight_max && !queue.empty()) {
         // Nothing else is written before this session holds the claim.
         if (!claim_held && !claim_first()) return;
@@ -164,6 +169,10 @@ void Reconciler::State::pump() {
             return self->reconcile(std::move(path));
         });
     }
+}
+
+void Reconciler::State::share_claim() {
+    if (entries.contains(options.claim)) client.claim().set_held(claim_held);
 }
 
 // Moves the claim to the front. Returns false if it is not in the queue.
@@ -342,6 +351,7 @@ void Reconciler::State::compare_settled() {
 void Reconciler::State::compare_all_again() {
     ++session_number;
     claim_held = options.claim.empty();
+    share_claim();
     compare_settled();
     for (auto& entry : entries) {
         entry.second.presence = Presence::unknown;
@@ -355,6 +365,10 @@ Task<Error> Reconciler::State::bring_about(const std::string& path, const std::s
     auto& entry = entries.at(path);  // Not erased before it is settled.
     const auto hash = std::hash<std::string>{}(content);
     if (entry.presence == Presence::ours && entry.written == hash) co_return Error{};
+    if (path == options.claim && options.may_claim && !options.may_claim()) {
+        asked = {};  // The owner may have died by the next attempt.
+        co_return Errc::node_exists;
+    }
     Error error;
     switch (entry.presence) {
         case Presence::unknown: error = co_await adopt(path, content); break;
@@ -483,12 +497,13 @@ Task<Error> Reconciler::State::ask_owner(const std::string& mine, const ZnodeDat
         const auto changed =
             co_await client.set_data(options.claim, claim.data + "\n", claim.stat.version);
         if (!changed && changed.error() != Errc::bad_version) co_return changed.error();
-        asked = {whose,
-                 changed ? changed->version : claim.stat.version,
-                 Clock::now() + options.retry_after * 3 / 2};
+        if (changed) asked = {whose, changed->version, Clock::now() + options.retry_after * 3 / 2};
         co_return Errc::node_exists;
     }
-    if (claim.stat.version != asked.version) {
+    // The question of a third client changes the version, too.
+    if (claim.stat.version != asked.version && !claim.data.ends_with('\n'))
+        asked.has_answered = true;
+    if (asked.has_answered) {
         if (options.on_rival && !stopped) options.on_rival(mine, claim.data);
         co_return Errc::node_exists;
     }
@@ -506,6 +521,10 @@ Reconciler::Reconciler(
     client.on_event([weak = state_->weak_from_this()](const WatcherEvent& event) {
         const auto state = weak.lock();
         if (state && !state->stopped) state->heard(event);
+    });
+    if (!state_->options.claim.empty()) return;
+    client.claim().on_held([weak = state_->weak_from_this()] {
+        if (const auto state = weak.lock()) state->pump();
     });
 }
 

@@ -37,9 +37,11 @@ struct ReconcilerOptions {
         return CreateMode::persistent;
     };
     std::string logger = "coord.recipe";
-    // A znode that this client must hold before it writes any other. Empty: none. Another
-    // Reconciler keeps it as long as it lives.
+    // A znode that this client must hold before any of its Reconcilers writes another: see Claim.
+    // Empty: none. Another client keeps it as long as it lives.
     std::string claim = {};
+    // Called before each attempt. While it returns false, the claim is left alone even if it is free.
+    std::function<bool()> may_claim = {};
     // Called at each attempt while another one holds the claim, with both contents.
     std::function<void(const std::string& mine, const std::string& theirs)> on_rival = {};
     std::function<void()> on_claimed = {};  // whenever the claim is found to be ours

@@ -1,5 +1,6 @@
 """Cloned hosts: copies of a template, and a copy of a host that has joined a cluster."""
 
+import json
 import pathlib
 import shutil
 
@@ -20,7 +21,10 @@ class Clones(BareHosts):
     def own_id(self, host):
         return wait_until("its node is registered", lambda: self.node_ids(host).get(host.name))
 
-    def test_a_copy_of_a_joined_host_cannot_register_until_the_original_stops(self):
+    def problems(self, host):
+        return {(line["Name"], line["Problem"]) for line in json.loads(host.roster("status", "--json", fails=None).stdout)["Wrong"]}
+
+    def test_a_copy_of_a_joined_host_is_reported_everywhere_and_waits_for_an_operator(self):
         first, second, copy = self.hosts
         first.start()
         template = self.own_id(first)
@@ -52,13 +56,24 @@ class Clones(BareHosts):
         self.assertEqual(metric(copy, "roster_registrar_takeovers_total"), 0)
         self.assertEqual(metric(second, "roster_registrar_takeovers_total"), 0)
         self.assertNotIn("connection lost", second.log().split("ready node=")[-1])
+        for host in (first, second):
+            wait_until("every host tells of it", lambda host=host: (second.name, "host_cloned") in self.problems(host))
+        copy.roster("drain", "--node", second.name, "--now", "--yes", fails=True)
 
         second.kill()
         second.start()  # It gets its name back at once.
         wait_until("it is back", lambda: metric(second, "roster_registrar_unsettled") == 0)
         self.assertEqual(metric(copy, "roster_registrar_name_taken"), 1)
         second.stop()
-        wait_until("the copy gets the name", lambda: metric(copy, "roster_registrar_name_taken") == 0, 30)
+        copy.stop()
+        copy.start()
+        wait_until("the copy still waits", lambda: (second.name, "host_cloned") in self.problems(first))
+        self.assertEqual((metric(copy, "roster_registrar_name_taken"), metric(copy, "roster_registrar_writes_total")), (1, 0))
+
+        pathlib.Path(copy.data, "clone").unlink()
+        wait_until("the copy gets the name", lambda: first.addresses("web") == [copy.address], 30)
+        self.assertEqual(metric(copy, "roster_registrar_name_taken"), 0)
+        wait_until("the report ends", lambda: (second.name, "host_cloned") not in self.problems(first))
 
 
 if __name__ == "__main__":

@@ -47,6 +47,8 @@ inline constexpr const char* repair_has_failed = "repair_failed";
 
 // `about` is the id of the instance. It is empty if a check of the node flaps.
 inline constexpr const char* is_flapping = "flapping";
+inline constexpr const char* name_is_taken = "node_name_taken";
+inline constexpr const char* host_is_revoked = "host_revoked";
 
 inline void add_problems(Problems& problems, const Problems& more) {
     problems.insert(problems.end(), more.begin(), more.end());

@@ -148,7 +148,7 @@ void settle_core(const fs::path& data_dir, Credentials& credentials) {
         fs::rename(fresh, core);
     }
     // Hosts cloned from one image have the same node id until they join.
-    for (const auto* file : {"session", "catalog", "node-id"}) fs::remove(data_dir / file);
+    for (const auto* file : {"session", "catalog", "node-id", "clone"}) fs::remove(data_dir / file);
     credentials.begins_anew = false;
     save_place(directory_in(data_dir), credentials);
 }

@@ -68,12 +68,26 @@ struct AbsentHost {
     bool operator==(const AbsentHost&) const = default;
 };
 
+// An agent that registers nothing, because another one has or had its node's name.
+struct Namesake {
+    std::string node = {};
+    std::string address = {};  // its own
+    bool is_clone = false;     // it has the other one's node id, too
+    std::int64_t since_ms = 0;
+
+    bool operator==(const Namesake&) const = default;
+};
+
+inline constexpr std::string_view namesakes_root = "/roster/namesakes";
+inline constexpr std::size_t namesakes_max = 16;  // in a bulletin
+
 struct HostsBulletin {
     std::int64_t fence = 0;
     std::string by = {};
     std::uint32_t known = 0;  // hosts that belong to the cluster, including absent ones
     std::vector<AbsentHost> absent = {};
     std::uint32_t more = 0;  // absent hosts that are not in the list
+    std::vector<Namesake> namesakes = {};
 
     bool operator==(const HostsBulletin&) const = default;
 };
@@ -226,6 +240,14 @@ constexpr auto fields_of(const AbsentHost*) {
         Field{&AbsentHost::stays_up, {.znode = "staysUp"}, {.optional = true}},
     };
 }
+constexpr auto fields_of(const Namesake*) {
+    return std::tuple{
+        Field{&Namesake::node, {.znode = "node"}},
+        Field{&Namesake::address, {.znode = "address"}},
+        Field{&Namesake::is_clone, {.znode = "clone"}},
+        Field{&Namesake::since_ms, {.znode = "since"}},
+    };
+}
 constexpr auto fields_of(const HostsBulletin*) {
     return std::tuple{
         Field{&HostsBulletin::fence, {.znode = "fence"}},
@@ -233,6 +255,7 @@ constexpr auto fields_of(const HostsBulletin*) {
         Field{&HostsBulletin::known, {.znode = "known"}},
         Field{&HostsBulletin::absent, {.znode = "absent"}},
         Field{&HostsBulletin::more, {.znode = "more"}},
+        Field{&HostsBulletin::namesakes, {.znode = "namesakes"}},
     };
 }
 constexpr auto fields_of(const Evidence*) {

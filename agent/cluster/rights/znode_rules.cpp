@@ -29,9 +29,12 @@ struct Place {
     // The node that owns the znode, escaped; empty: none.
     [[nodiscard]] std::string_view owner() const {
         if (is_note()) return item.substr(0, item.size() - std::min(item.size(), number_bytes));
-        if (!is_service) return is_of_node() ? item : std::string_view();
+        if (!is_named_like_instance()) return is_of_node() ? item : std::string_view();
         const auto at = item.rfind('@');
         return at == std::string_view::npos ? std::string_view() : item.substr(at);
+    }
+    [[nodiscard]] bool is_named_like_instance() const {
+        return is_service || is_any({"namesakes"});
     }
     // Says who did something. The name has the host that wrote it.
     [[nodiscard]] bool is_note() const { return is_any({"journal"}) && !item.empty(); }
@@ -121,7 +124,8 @@ bool locks_out(const Place& place, const coord::ZnodeUse& use) {
 }
 
 bool is_own(const Place& place, const std::string& node) {
-    return place.owner() == (place.is_service ? instance_name("", node) : escape_component(node));
+    return place.owner() ==
+           (place.is_named_like_instance() ? instance_name("", node) : escape_component(node));
 }
 
 bool has_agent(const CoreClient& client, const Place& place) {

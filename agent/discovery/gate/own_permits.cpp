@@ -168,6 +168,8 @@ coord::Task<coord::Error> OwnPermits::write(HostPermits next,
     if (!next.permits.empty() || !next.unmended.empty())
         owner = outlasts ? coord::SessionId() : client_.session().id;
     if (!owner && !owner_) co_return coord::Error();
+    // The znode may belong to another host of this name.
+    if (!client_.claim().is_held()) co_return coord::Errc::connection_loss;
     std::vector<coord::Op> ops;
     if (owner && !parent_version && !owner_) {
         const auto made = co_await client_.ensure_path(std::string(permits_root));

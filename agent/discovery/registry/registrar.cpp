@@ -72,6 +72,7 @@ void Registrar::stop() {
     state_->confirm_drains();
     state_->drains.stop();
     state_->failures.stop();
+    state_->conflict.stop();
     state_->reconciler.stop();
 }
 
@@ -83,6 +84,7 @@ void Registrar::note_host_stays_up() { state_->host_stays_up = true; }
 
 void Registrar::on_session_state(coord::SessionState session) {
     state_->session = session;
+    state_->conflict.on_session_state(session);
     state_->failures.on_session_state(session);
     state_->registrations.set_room(state_->client.ephemeral_room(services_session_percent));
     if (state_->drained_known) state_->reconciler.on_session_state(session);
@@ -154,6 +156,9 @@ coord::Task<Verdict> Registrar::drain(DrainTarget target, std::optional<Drain> d
     if (!target.node.empty() && target.node != state->options.node.name)
         co_return co_await state->drains.set(std::move(target), std::move(drain));
     const auto& id = target.service_id;
+    // The drain would take the other host's instances out.
+    if (const auto why = state->conflict.describe(); !why.empty())
+        co_return Rejection{Rejection::Kind::unavailable, "nothing is registered here: " + why};
     if (!id.empty() && !services().contains(id) && !drained().find(id)) {
         state->rejected.add();
         co_return state->registrations.remove_service(id);  // Rejects the unknown id.
@@ -411,11 +416,7 @@ coord::Task<bool> Registrar::await_settled(std::chrono::milliseconds patience) {
 }
 
 Problems Registrar::problems() const {
-    if (const auto& other = state_->namesake)
-        return {{.name = "node_name_taken",
-                 .text = "nothing is registered: the agent at " + other->address +
-                         " has this host's name",
-                 .next = "roster members"}};
+    if (auto conflict = state_->conflict.problems(); !conflict.empty()) return conflict;
     const auto why = state_->reconciler.find_refusal();
     if (why.empty()) return {};
     return {{.name = "registration_refused",

@@ -7,6 +7,7 @@
 #include "agent/discovery/expectations/failures.hpp"
 #include "agent/discovery/registry/earlier_release.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
+#include "agent/discovery/registry/name_conflict.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/fault.hpp"
 #include "coord/base/loop.hpp"
@@ -25,8 +26,6 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     [[nodiscard]] std::filesystem::path file_path() const;
     [[nodiscard]] Rejection not_committed(const std::string& what) const;
     void add_write_metrics();
-    void note_namesake(const std::string& mine, const std::string& theirs);
-    void forget_namesake();
     std::optional<std::string> wanted(const std::string& path);
     [[nodiscard]] bool lacks_parent(std::string_view path) const;
     void write_lines();
@@ -49,8 +48,8 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     Registrations registrations;
     RegistrationsFile file;
     EarlierRelease earlier;
+    NameConflict conflict;
     coord::Reconciler reconciler;
-    std::optional<NodeRecord> namesake;  // another live agent that holds our node's name
     Drains drains;
     expectations::FailureReports failures;
     coord::Changes tag_answers;

@@ -3,7 +3,6 @@
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/registrar_state.hpp"
 #include "agent/discovery/registry/tag_request.hpp"
-#include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
 
 #include <algorithm>
@@ -21,6 +20,7 @@ Registrar::State::State(boost::asio::io_context& io,
       registrations(options.node, options.services_max, options.checks_max, options.outputs),
       file(io, threads, file_path(), [this](const auto& write) { registrations.each_line(write); }),
       earlier(io, threads, options.data_dir),
+      conflict(client, options.node, options.data_dir),
       reconciler(
           io,
           client,
@@ -28,9 +28,17 @@ Registrar::State::State(boost::asio::io_context& io,
            .parent_mode = parent_mode,
            .logger = "agent.registrar",
            .claim = node_path(options.node.name),
-           .on_rival = [this](const auto& mine,
-                              const auto& theirs) { note_namesake(mine, theirs); },
-           .on_claimed = [this] { forget_namesake(); },
+           .may_claim = [this] { return conflict.may_claim(); },
+           .on_rival =
+               [this](const auto&, const auto& theirs) {
+                   conflict.note_owner(decode_node(theirs).value.value_or(NodeRecord()));
+                   name_taken.set(true);
+               },
+           .on_claimed =
+               [this] {
+                   conflict.note_claimed();
+                   name_taken.set(false);
+               },
            .lacks_parent = [this](auto path) { return lacks_parent(path); }},
           [this](const auto& path) { return wanted(path); },
           [this](const auto& path) {
@@ -62,6 +70,7 @@ Registrar::State::State(boost::asio::io_context& io,
         loop->start_asleep();
     if (!options.core_clock_ms) options.core_clock_ms = options.clock_ms;
     add_write_metrics();
+    name_taken.set(!conflict.describe().empty());
 }
 
 std::filesystem::path Registrar::State::file_path() const {
@@ -69,11 +78,8 @@ std::filesystem::path Registrar::State::file_path() const {
 }
 
 Rejection Registrar::State::not_committed(const std::string& what) const {
-    if (namesake) {
-        return {Rejection::Kind::unavailable,
-                what + " is accepted, but not written: the agent at " + namesake->address +
-                    " has the same node name; rename or stop one of them"};
-    }
+    if (const auto why = conflict.describe(); !why.empty())
+        return {Rejection::Kind::unavailable, what + " is accepted, but not written: " + why};
     return {Rejection::Kind::unavailable,
             what + " is accepted, but the coordination core has not committed it yet; the agent "
                    "keeps trying"};
@@ -101,34 +107,6 @@ void Registrar::State::add_write_metrics() {
         "roster_registrar_takeovers_total",
         "Znodes left by an earlier session of this agent and replaced.",
         counts.takeovers);
-}
-
-void Registrar::State::note_namesake(const std::string& mine, const std::string& theirs) {
-    const auto own = decode_node(mine).value.value_or(NodeRecord());
-    const auto other = decode_node(theirs).value.value_or(NodeRecord());
-    if (!namesake || namesake->id != other.id) {
-        const auto* const why =
-            own.id == other.id
-                ? "this agent's data directory is a copy of a running agent's: "
-                  "nothing is registered here. On the clone, stop the agent, empty "
-                  "its data directory, change the host's name, and start it again"
-                : "another agent has this node's name: nothing is registered until its session "
-                  "ends";
-        coord::logger("agent.registrar")
-            .error("{} node={} its_address={} its_id={}", why, own.name, other.address, other.id);
-    }
-    namesake = other;
-    name_taken.set(true);
-}
-
-void Registrar::State::forget_namesake() {
-    if (!namesake) return;
-    coord::logger("agent.registrar")
-        .info("the node's name is free: registering path={} was_of={}",
-              node_path(options.node.name),
-              namesake->address);
-    namesake.reset();
-    name_taken.set(false);
 }
 
 bool Registrar::State::lacks_parent(std::string_view path) const {

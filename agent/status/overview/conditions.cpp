@@ -173,8 +173,13 @@ Problems problems_of(const NodeRecord& host, std::int64_t since_ms) {
 }
 
 bool is_of_host(const Problem& problem) {
-    constexpr std::array names{
-        disk_is_full, disk_fills, clock_is_wrong, certificate_ends, backup_is_late};
+    constexpr std::array names{disk_is_full,
+                               disk_fills,
+                               clock_is_wrong,
+                               certificate_ends,
+                               backup_is_late,
+                               name_is_taken,
+                               host_is_revoked};
     return std::find(names.begin(), names.end(), problem.name) != names.end();
 }
 

@@ -136,6 +136,8 @@ std::string of_sites(const Overview& overview) {
 }
 
 std::string of_core(const Core& core) {
+    if (core.has_revoked)
+        return " This host is no longer in the cluster: this is the last known state.";
     if (!core.is_reachable) return " The core is unreachable: this is the last known state.";
     if (core.refuses_writes) return " The core refuses writes.";
     if (!core.may_fail || core.servers.size() < 2) return "";

@@ -1,5 +1,6 @@
 #include "agent/status/overview/host_keeper.hpp"
 
+#include "agent/base/model/field_reader.hpp"
 #include "agent/discovery/gate/permit.hpp"
 #include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/host_book.hpp"
@@ -40,13 +41,26 @@ Parsed<WrittenHost> read_written(const std::string& node, const coord::CachedZno
     return {WrittenHost{node, znode.stat.version, decode_host(znode.data).value}, {}};
 }
 
+// An agent can write only the znodes whose names end with its node.
+Parsed<bulletins::Namesake> read_namesake(const std::string&, const coord::CachedZnode& znode) {
+    constexpr std::size_t bytes_max = 1024;
+    if (znode.data.size() > bytes_max) return {};
+    auto read = decode_fields<bulletins::Namesake>(znode.data);
+    if (!read.value || !znode.path.ends_with(instance_name("", read.value->node))) return {};
+    read.value->since_ms = znode.stat.ctime;
+    return read;
+}
+
 }  // namespace
 
 struct HostKeeper::State : std::enable_shared_from_this<State> {
     // Exists only while this agent is the master.
     struct Term {
         explicit Term(State& state)
-            : cache(state.client, std::string(hosts_root), 1, written.callbacks()) {
+            : cache(state.client, std::string(hosts_root), 1, written.callbacks()),
+              namesakes_cache(
+                  state.client, std::string(bulletins::namesakes_root), 1, namesakes.callbacks()) {
+            namesakes.subscribe([this](const auto&) { is_changed = true; });
             written.subscribe([this](const auto& step) { take(*step); });
         }
 
@@ -56,6 +70,8 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
         coord::MetricSet metrics;  // not reported
         coord::SkippedZnodes skipped{"agent.overview", metrics, "", ""};
         coord::Mirror<WrittenHost> written{{read_written, skipped}};
+        coord::Mirror<bulletins::Namesake> namesakes{
+            {read_namesake, skipped, HostSightings::gone_max}};
         HostRecords known;  // what is written, and the master's changes to it
         std::set<std::string, std::less<>> unwritten;  // nodes whose record is newer than the znode
         std::set<std::string> forgotten;  // nodes that may have left the permit of a reboot
@@ -67,6 +83,7 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
         Clock::time_point review_at;   // if nothing changes: hosts are forgotten after some time
         Clock::time_point next_early;  // not looked at again before that, even if a host vanishes
         coord::TreeCache cache;
+        coord::TreeCache namesakes_cache;
     };
     using TermPtr = std::shared_ptr<Term>;
 
@@ -170,6 +187,8 @@ void HostKeeper::State::tell_hosts(Term& now) {
         now.unwritten.insert(node);
     }
     auto hosts = list_absent(now.known, sightings.here());
+    for (const auto& [name, namesake] : now.namesakes.entries())
+        if (hosts.namesakes.size() < bulletins::namesakes_max) hosts.namesakes.push_back(*namesake);
     if (hosts == now.told_hosts) return;
     now.told_hosts = hosts;
     bulletins.put(std::move(hosts));
@@ -228,13 +247,17 @@ void HostKeeper::publish(const catalog::Publication& publication) {
 
 void HostKeeper::begin() {
     state_->term = std::make_shared<State::Term>(*state_);
+    state_->term->namesakes_cache.start();
     state_->term->cache.start();
     state_->loop.start();
 }
 
 void HostKeeper::end() {
     state_->loop.stop();
-    if (const auto term = std::exchange(state_->term, nullptr)) term->cache.stop();
+    const auto term = std::exchange(state_->term, nullptr);
+    if (!term) return;
+    term->cache.stop();
+    term->namesakes_cache.stop();
 }
 
 coord::Task<HostKeeper::Forgotten> HostKeeper::forget(std::string node) {

@@ -77,6 +77,7 @@ struct Core {
     bool refuses_writes = false;               // of this agent, for lack of disk space
     std::optional<std::size_t> may_fail = {};  // servers, before writes stop; empty: unknown
     std::vector<bulletins::CoreServer> servers = {};
+    bool has_revoked = false;  // this host, and is unreachable for that reason
 };
 
 // What an agent knows by itself. It may be unable to write that into the tree.
@@ -86,6 +87,12 @@ struct OwnState {
     Problems problems = {};
     std::optional<std::int64_t> refused_since_ms = {};  // the core has no room for its writes
     std::optional<std::int64_t> stalled_since_ms = {};  // the core does not answer its writes
+
+    // Says that this host was revoked, and what to do; empty if it was not.
+    [[nodiscard]] std::string revocation() const {
+        const auto found = std::ranges::find(problems, host_is_revoked, &Problem::name);
+        return found == problems.end() ? std::string() : found->text;
+    }
 };
 
 struct Overview {

@@ -78,6 +78,18 @@ bool describe_stop(const bulletins::AbsentHost& host, std::int64_t now_ms, Line&
     return true;
 }
 
+Line line_of(const bulletins::Namesake& other) {
+    const auto what = other.is_clone ? "a clone of it at " + other.address + " registers nothing"
+                                     : "the agent at " + other.address +
+                                           " has the same name, and registers nothing";
+    auto line =
+        line_of(other.node, what + ": 'roster status' there says what to do", other.since_ms);
+    line.problem = other.is_clone ? "host_cloned" : name_is_taken;
+    line.about = other.address;
+    line.next = "roster members";
+    return line;
+}
+
 // How well a finding fits a line; 0: it is about something else.
 int closeness(const Line& line, const bulletins::Finding& finding) {
     const bool is_summary = finding.hosts > 1;
@@ -368,6 +380,8 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
         if (name != own_.node)
             add_problems(reader, name, problems_of(record, host->modified_ms), to);
     }
+    for (const auto& namesake : bulletins_.hosts.namesakes)
+        if (sees(reader.sees_host, namesake.node)) to.wrong.push_back(line_of(namesake));
     for (const auto& absent : bulletins_.hosts.absent) {
         if (!sees(reader.sees_host, absent.node) || hosts_.contains(absent.node)) continue;
         ++to.hosts;
@@ -427,9 +441,11 @@ void Picture::add_nameless(const Reader& reader, Overview& to) const {
 
 void Picture::add_core(const Reader& reader, Overview& to) const {
     to.core.is_reachable = is_connected_;
+    to.core.has_revoked = !is_connected_ && !own_.revocation().empty();
     if (!is_connected_) {
         Line line{.subject = Subject::core, .name = "core", .level = Level::down};
-        line.why = "this agent has no connection to it";
+        line.why = to.core.has_revoked ? "it does not admit this host"
+                                       : "this agent has no connection to it";
         line.next = "roster servers";
         to.wrong.push_back(std::move(line));
     }

@@ -75,6 +75,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
 
     void look() {
         if (!offering.is_started() || due.empty() || !options.is_ready()) return;
+        if (!client.claim().is_held()) return;  // The tasks may be for another host of this name.
         std::erase_if(due, [this](const auto& entry) {
             const auto& [number, given] = entry;
             if (running.contains(number)) return false;  // The step before has not returned yet.
@@ -152,7 +153,11 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
 };
 
 TaskReceiver::TaskReceiver(coord::Client& client, TaskReceiverOptions options)
-    : state_(std::make_shared<State>(client, std::move(options))) {}
+    : state_(std::make_shared<State>(client, std::move(options))) {
+    client.claim().on_held([weak = state_->weak_from_this()] {
+        if (const auto state = weak.lock()) state->look();
+    });
+}
 TaskReceiver::~TaskReceiver() { stop(); }
 
 void TaskReceiver::add(const std::string& kind, TaskHandler& handler) {

@@ -134,6 +134,7 @@ protected:
                   {.in_flight_max = 4,
                    .retry_after = std::chrono::milliseconds(200),
                    .claim = claim,
+                   .may_claim = [this] { return may_claim; },
                    .on_rival = [this](const auto&, const auto&) { has_rival = true; },
                    .on_claimed = [this] { has_rival = false; }},
                   [](const auto&) {
@@ -144,6 +145,7 @@ protected:
         }
         ~Claimant() { reconciler.stop(); }
         bool has_rival = false;
+        bool may_claim = true;
         Reconciler reconciler;
     };
     ClaimedNode() {
@@ -175,6 +177,36 @@ TEST_F(ClaimedNode, stays_with_the_agent_that_lives) {
     run_task(io_, other_.close(test_patience));
     EXPECT_TRUE(run_task(io_, copy.reconciler.reached(path_, test_patience)));
     EXPECT_FALSE(copy.has_rival);
+}
+
+TEST_F(ClaimedNode, keeps_all_writers_of_its_client_waiting_until_it_may_be_claimed) {
+    Claimant copy(io_, client_, claim_);
+    copy.may_claim = false;
+    copy.reconciler.changed(claim_);
+
+    want(path_, "one");
+
+    EXPECT_FALSE(run_task(io_, reconciler_.reached(path_, std::chrono::milliseconds(300))));
+    EXPECT_FALSE(read(claim_));
+    EXPECT_FALSE(client_.claim().is_held());
+    copy.may_claim = true;
+    EXPECT_TRUE(settled());
+    EXPECT_EQ(owner(), client_.session().id);
+}
+
+TEST_F(ClaimedNode, of_a_dead_agent_is_taken_although_a_third_agent_has_asked_too) {
+    const std::string content = R"({"name":"host1","id":"x"})";
+    run_task(io_, other_.create(claim_, content, CreateMode::ephemeral)).value();
+    Claimant restarted(io_, client_, claim_);
+    restarted.reconciler.changed(claim_);
+    ASSERT_TRUE(run_until(
+        io_, [&] { return read(claim_)->stat.version > 0 || owner() == client_.session().id; }));
+
+    static_cast<void>(run_task(io_, other_.set_data(claim_, content + "\n\n", 1)));
+
+    ASSERT_TRUE(
+        run_until(io_, [&] { return restarted.reconciler.settled() || restarted.has_rival; }));
+    EXPECT_EQ(owner(), client_.session().id);
 }
 
 TEST_F(ClaimedNode, goes_on_with_its_agent_that_has_lost_its_session) {

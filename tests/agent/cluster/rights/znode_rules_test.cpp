@@ -57,6 +57,8 @@ TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) 
                             "/roster/stats/host%201",
                             "/roster/sinks/host%201",
                             "/roster/witnesses/host%201",
+                            "/roster/namesakes/1a@host%201",
+                            "/roster/clock/host2",
                             "/services/web/1@host%201",
                             "/services/web/a@b@host%201",
                             "/services/web",
@@ -71,6 +73,7 @@ TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) 
     for (const auto* other : {"/roster/stats/host2",
                               "/roster/sinks/host2",
                               "/roster/witnesses/host2",
+                              "/roster/namesakes/1a@host2",
                               "/roster/failures/host2"})
         EXPECT_EQ(allowed(agent, other), "r") << other;
 }

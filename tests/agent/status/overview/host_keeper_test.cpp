@@ -90,6 +90,28 @@ protected:
     boost::asio::io_context io;
 };
 
+TEST_F(HostKeeperTest, tells_of_a_second_agent_with_the_name_of_a_host) {
+    Keeper master(io, core, "master");
+    ASSERT_TRUE(master.agent().await_settled());
+    master.begin(Zxid{1});
+    auto& client = master.agent().client();
+    run_task(io, client.ensure_path("/roster/namesakes")).value();
+    for (const std::string content : {"rubbish", R"({"node":"not-its-own"})"})
+        run_task(io,
+                 client.create("/roster/namesakes/" + std::to_string(content.size()) + "@host",
+                               content,
+                               coord::CreateMode::ephemeral))
+            .value();
+
+    Keeper second(io, core, "master");
+
+    ASSERT_TRUE(run_until(io, [&] { return !master.told().namesakes.empty(); }));
+    ASSERT_EQ(master.told().namesakes.size(), 1U);
+    EXPECT_EQ(master.told().namesakes.front().node, "master");
+    run_task(io, second.agent().client().close(coord::test_patience));
+    EXPECT_TRUE(run_until(io, [&] { return master.told().namesakes.empty(); }));
+}
+
 TEST_F(HostKeeperTest, tells_which_host_is_lost_and_what_it_had) {
     Keeper master(io, core, "master");
     Keeper other(io, core, "other");

@@ -38,6 +38,20 @@ TEST(Picture, is_well_while_every_instance_serves) {
     EXPECT_TRUE(overview.core.is_reachable);
 }
 
+TEST(Picture, names_a_host_that_has_a_clone) {
+    Picture picture({});
+    picture.apply(publish("web", {{.node = seen_host}}));
+    bulletins::Bulletins told;
+    told.hosts.namesakes = {{.node = "host1", .address = "10.0.0.9", .is_clone = true}};
+
+    picture.apply(told);
+
+    const auto overview = picture.look();
+    ASSERT_EQ(names_of(overview.wrong), Names{"host1"});
+    EXPECT_EQ(overview.wrong.front().problem, "host_cloned");
+    EXPECT_EQ(overview.wrong.front().about, "10.0.0.9");
+}
+
 TEST(Picture, recommends_following_less_once_the_cluster_has_grown) {
     Picture picture({});
     const auto add_hosts = [&picture](int first, int last, bool follow_asked) {
