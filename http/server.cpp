@@ -60,6 +60,14 @@ std::string path_of(std::string_view listen) {
     return std::string(listen);
 }
 
+// It is the cause of failed writes and of old answers, but not of errors in the request.
+void explain_revocation(Response& response, const std::string& revocation) {
+    constexpr const char* name = "X-Roster-Explanation";
+    if (response.status / 100 == 4) return;
+    std::erase_if(response.header, [](const auto& field) { return field.first == name; });
+    response.header.emplace_back(name, revocation);
+}
+
 // If an agent was killed, its socket still exists but refuses connections.
 void remove_stale_socket(asio::io_context& io, const std::string& where, const std::string& path) {
     struct ::stat status {};
@@ -225,6 +233,7 @@ struct Server::Parts {
     const AgentParts behind;
     CatalogView catalog;
     agent::overview::Picture picture{options.dns_question, options.clock_ms, options.has_dns_name};
+    std::string revocation;  // see OwnState
     KvView kv;
     ConsulView consul;
     BlockingQueries queries;
@@ -330,6 +339,7 @@ coord::Task<Response> Server::Parts::answer(Request& request, bool has_tls) {
     if (refusal) co_return std::move(*refusal);
     try {
         auto response = co_await router.answer(request);
+        if (!revocation.empty()) explain_revocation(response, revocation);
         if (should_compress(request, response)) co_await compress(workers, response);
         co_return response;
     } catch (const std::exception& escaped) {  // Only this request fails, not the agent.
@@ -500,6 +510,7 @@ void Server::publish(const std::shared_ptr<const agent::expectations::Expectatio
 void Server::publish(const std::shared_ptr<const agent::overview::OwnState>& own) {
     parts_->door.post([&parts = *parts_, own] {
         parts.picture.apply(*own);
+        parts.revocation = own->revocation();
         parts.overview_changed();
     });
 }

@@ -152,6 +152,8 @@ bool warn_if_old(const Console& console, std::string_view command, const ApiResu
                 << (since.count() == 0 ? "has no connection to the core"
                                        : "lost the core " + net::short_duration(since) + " ago")
                 << ": this may be out of date\n";
+    if (const auto why = reply->find("X-Roster-Explanation"); !why.empty())
+        console.err << "roster " << command << ": warning: " << printable(why) << "\n";
     return true;
 }
 

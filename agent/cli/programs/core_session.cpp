@@ -38,7 +38,10 @@ std::variant<OfferedCore, ApiFailure> ask_for_core(const ApiClient& api, Wait wa
     });
     io.run();
     if (auto* failure = std::get_if<ApiFailure>(&result)) return std::move(*failure);
-    auto options = net::decode_core_access(std::get<net::HttpReply>(result).body);
+    const auto& reply = std::get<net::HttpReply>(result);
+    if (const auto why = reply.find("X-Roster-Explanation"); !why.empty())
+        return ApiFailure{exit_no_core, std::string(why)};  // This host was revoked.
+    auto options = net::decode_core_access(reply.body);
     if (!options) return ApiFailure{exit_no_core, unexpected_reply("it names no core").message};
     options->session_timeout = command_session_timeout;
     if (options->tls && !options->tls->files.key.empty() &&

@@ -30,6 +30,8 @@ constexpr std::size_t addresses_max = 1000;  // with failed attempts
 constexpr const char* not_admitted =
     "the cluster has not admitted this host, or has revoked it: "
     "'roster invite' on a server prints a new token for 'roster join'";
+constexpr const char* revoked_host = "this host was revoked: to bring it back, run 'roster invite' "
+                                     "on a server, and 'roster join' here";
 constexpr const char* not_certifiable =
     "a host's name must have 1 to 64 printable ASCII characters without spaces: "
     "set \"node\" in its roster.toml";
@@ -63,13 +65,25 @@ coord::Task<std::string> Admissions::answer(std::string request, std::string fro
     }
     auto asked = decode_join_request(request);
     auto answer = refuse_host("the request is malformed: " + asked.error);
-    if (asked.value) answer = co_await judge(std::move(*asked.value), from);
+    if (asked.value) answer = co_await judge(*asked.value, from);
+    if (asked.value && !answer.refusal.empty() && !answer.waits)
+        answer = co_await name_revocation(std::move(*asked.value), std::move(answer));
     if (!answer.refusal.empty()) {
         ++failures_[from];
         coord::logger("agent.authority")
             .warn("host refused from={} why=\"{}\"", from, answer.refusal);
     }
     co_return encode(answer);
+}
+
+// The request is signed with the key, so no stranger learns which names were revoked.
+coord::Task<JoinAnswer> Admissions::name_revocation(JoinRequest request, JoinAnswer refusal) {
+    const auto key = requested_key(request.certificate);
+    if (!key || request.saved_authority.empty()) co_return refusal;
+    const bool is_noted = co_await was_revoked(tree_, request.node, *key);
+    if (is_noted) refusal.refusal = revoked_host;
+    refusal.is_unlisted = refusal.is_unlisted || is_noted;
+    co_return refusal;
 }
 
 coord::Task<JoinAnswer> Admissions::judge(JoinRequest request, std::string from) {
@@ -80,6 +94,8 @@ coord::Task<JoinAnswer> Admissions::judge(JoinRequest request, std::string from)
     const auto key = requested_key(request.certificate);
     if (!key) co_return refuse_host("the request for a certificate is malformed");
     if (!request.proof.empty()) co_return co_await admit_server(request, *key, std::move(from));
+    if (request.secret == no_invitation)
+        co_return refuse_host("this server has no connection to the core, and asks for the reason");
     bool is_new = !request.secret.empty();
     // A sidecar shows its token at each renewal, because the cluster may have forgotten it.
     if (is_new && request.is_sidecar) {
@@ -97,7 +113,11 @@ coord::Task<JoinAnswer> Admissions::judge(JoinRequest request, std::string from)
 coord::Task<JoinAnswer> Admissions::renew(JoinRequest request, std::string key, std::string from) {
     const auto found = co_await tree_.client.get_data(tree_.path("keys/" + key));
     if (!found && found.error() != coord::Errc::no_node) co_return defer_host(no_answer);
-    if (!found) co_return refuse_host(not_admitted);
+    if (!found) {
+        auto refusal = refuse_host(not_admitted);
+        refusal.is_unlisted = true;
+        co_return refusal;
+    }
     auto listed = AdmittedHost::decode(found->data);
     listed.version = found->stat.version;
     if (tree_.clock_ms() > listed.until_ms + in_ms(renewal_after_expiry_max)) {

@@ -40,6 +40,8 @@ public:
     coord::Task<void> forget_sidecars();
 
 private:
+    // Replaces the refusal of a renewal if the host was revoked.
+    coord::Task<JoinAnswer> name_revocation(JoinRequest request, JoinAnswer refusal);
     coord::Task<JoinAnswer> judge(JoinRequest request, std::string from);
     coord::Task<JoinAnswer> admit(JoinRequest request, std::string key, std::string from);
     coord::Task<JoinAnswer> admit_server(JoinRequest request, std::string key, std::string from);

@@ -135,6 +135,7 @@ coord::Task<JoinAnswer> exchange(std::shared_ptr<Exchange> with, JoinRequest req
         // Otherwise the connection has broken.
         answer.waits = !with->shared_secret.empty() ||
                        ::SSL_get_verify_result(with->stream.native_handle()) == X509_V_OK;
+        answer.is_foreign = !answer.waits;
         co_return answer;
     }
     co_return co_await converse(with, std::move(request));

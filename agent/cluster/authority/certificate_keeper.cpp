@@ -4,6 +4,7 @@
 #include "agent/cluster/authority/certificate_client.hpp"
 #include "agent/cluster/authority/cluster_config.hpp"
 #include "agent/cluster/authority/join_token.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/steady_timer.hpp>
@@ -79,6 +80,15 @@ void CertificateKeeper::start(Surroundings surroundings) {
             left / std::chrono::hours(24)));
 }
 
+void CertificateKeeper::on_session_state(coord::SessionState state) {
+    if (state == coord::SessionState::connected) {
+        is_lost_ = false;
+        revoked_.clear();
+    } else if (!is_lost_) {
+        loop_.wake();
+    }
+}
+
 // ---- a new authority
 
 CertificateAuthority CertificateKeeper::replace_authority(std::vector<std::string> servers) {
@@ -144,13 +154,16 @@ coord::Task<void> CertificateKeeper::work() {
     const bool was_behind = is_behind();
     if (is_due()) co_await renew();
     if (was_behind && !is_behind() && is_awaited()) co_await renew();  // This one confirms it.
+    if (!credentials_.authority.key.empty() && is_still_lost()) co_await ask_servers();
     if (!is_due() && is_certifiable(node_)) unrenewed_.clear();
     const bool is_changing = credentials_.authority.former.has_value();
     if (is_changing) co_await around_->end_change();
     const bool is_connected = around_->client.state() == coord::SessionState::connected;
     if (is_connected && around_->forget_sidecars) co_await around_->forget_sidecars();
     const bool was_lost = std::exchange(is_lost_, !is_connected);
-    if (is_lost_ && !was_lost && !around_->token_file.empty()) co_return loop_.wake_after(2s);
+    // If all hosts asked after a short interruption, the servers would renew all certificates.
+    if (is_lost_ && !was_lost)
+        loop_.wake_after(around_->token_file.empty() ? around_->client.session_timeout() : 2s);
     // A server signs its own certificate. It checks often, as its clock may have been wrong at the
     // start.
     const bool looks_often = is_lost_ || credentials_.role == HostRole::server;
@@ -159,28 +172,60 @@ coord::Task<void> CertificateKeeper::work() {
     loop_.wake_after(backoff_.next());
 }
 
-// An agent without a session may learn the reason when it requests a certificate.
-bool CertificateKeeper::is_due() const {
+bool CertificateKeeper::is_still_lost() const {
+    return is_lost_ && around_->client.state() != coord::SessionState::connected;
+}
+
+bool CertificateKeeper::needs_certificate() const {
     const auto age = std::chrono::milliseconds(clock_ms_() - issued_ms(credentials_.certificate));
     const bool is_old = age < certificate_begins || age >= certificate_renewed;
-    const bool is_lost = is_lost_ && around_->client.state() != coord::SessionState::connected;
-    return is_old || is_awaited() ||
-           (credentials_.role == HostRole::agent && (is_behind() || is_lost));
+    return is_old || is_awaited() || (credentials_.role == HostRole::agent && is_behind());
+}
+
+// An agent without a session may learn the reason when it requests a certificate.
+bool CertificateKeeper::is_due() const {
+    return needs_certificate() || (credentials_.role == HostRole::agent && is_still_lost());
 }
 
 coord::Task<void> CertificateKeeper::renew() {
     if (!credentials_.authority.key.empty()) co_return certify_server(around_->member());
-    std::string why = "this host knows no server of the cluster";
-    for (const auto& host : rank_servers(node_, fleet_of(credentials_))) {
-        auto server = net::format(net::HostPort{host, client_tls_port});
-        const auto answer = co_await ask(std::move(server));
-        if (answer.refusal.empty()) co_return take(answer);
-        why = answer.refusal;
+    const auto answer = co_await ask_servers();
+    if (answer.refusal.empty()) co_return take(answer);
+    // Without a server, the certificate is not the problem unless it is old.
+    if (answer.is_unlisted || (answer.waits && !needs_certificate())) {
+        unrenewed_.clear();
+        co_return;
     }
     unrenewed_.raise(fmt::format(
         "certificate not renewed why=\"{}\" help=\"a host that was off for too long must join "
         "again: 'roster invite' on a server, 'roster join TOKEN' here\"",
-        why));
+        answer.refusal));
+}
+
+coord::Task<JoinAnswer> CertificateKeeper::ask_servers() {
+    auto servers = rank_servers(node_, fleet_of(credentials_));
+    if (!credentials_.authority.key.empty()) std::erase(servers, credentials_.address);
+    auto best = refuse_host("this host knows no server of the cluster");
+    std::size_t foreign = 0;
+    for (const auto& host : servers) {
+        auto server = net::format(net::HostPort{host, client_tls_port});
+        auto answer = co_await ask(std::move(server));
+        if (answer.refusal.empty()) {
+            revoked_.clear();
+            co_return answer;
+        }
+        if (answer.is_foreign) ++foreign;
+        if (!best.is_unlisted) best = std::move(answer);
+    }
+    // No server of a new authority can prove anything to a host that has only the former one.
+    if (!best.is_unlisted && 2 * foreign > servers.size()) {
+        best.is_unlisted = true;
+        best.refusal = "this host was revoked, or has missed the cluster's new authority: to bring "
+                       "it back, run 'roster invite' on a server, and 'roster join' here";
+    }
+    if (best.is_unlisted && around_->client.state() != coord::SessionState::connected)
+        revoked_.raise(coord::printable(best.refusal));
+    co_return best;
 }
 
 coord::Task<JoinAnswer> CertificateKeeper::ask(std::string server) {
@@ -190,6 +235,7 @@ coord::Task<JoinAnswer> CertificateKeeper::ask(std::string server) {
         request.secret = token ? token->secret : "";
         request.is_sidecar = true;
     }
+    if (!credentials_.authority.key.empty()) request.secret = no_invitation;  // It signs its own.
     const auto saved = key_of(credentials_.authority.certificate);
     request.saved_authority = saved;
     const auto trusted = unsaved_.empty() ? saved : unsaved_;

@@ -1,5 +1,6 @@
 #pragma once
-// Renews this host's certificate, and follows the cluster to a new authority.
+// Renews this host's certificate, follows the cluster to a new authority, and asks the servers
+// whether this host was revoked when it has had no connection for a session timeout.
 //
 // Fed by:  HostMembership, with the session and what other servers send; a timer.
 // Read by: HostMembership.
@@ -9,6 +10,7 @@
 //          and confirms that to a server once it is saved.
 // Fails:   errors are logged, and the work is retried.
 
+#include "agent/base/model/problem.hpp"
 #include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/credentials.hpp"
 #include "agent/cluster/authority/join_messages.hpp"
@@ -60,6 +62,7 @@ public:
 
     void start(Surroundings surroundings);
     void stop() { loop_.stop(); }
+    void on_session_state(coord::SessionState state);
     // Checks which authority signs the cluster's certificates now.
     coord::Task<void> follow();
     // Whether this server has a new authority, and is about to restart with it.
@@ -74,11 +77,15 @@ private:
     [[nodiscard]] bool is_behind() const;
     // Whether the servers may still be waiting for this agent to follow.
     [[nodiscard]] bool is_awaited() const;
+    [[nodiscard]] bool is_still_lost() const;
+    [[nodiscard]] bool needs_certificate() const;
     [[nodiscard]] bool is_due() const;
     coord::Task<void> take_next();
     void forget_former();
     coord::Task<void> work();
     coord::Task<void> renew();
+    // Returns the first certificate, or else the refusal that says most.
+    coord::Task<JoinAnswer> ask_servers();
     coord::Task<JoinAnswer> ask(std::string server);
     void take(const JoinAnswer& answer);
 
@@ -101,6 +108,7 @@ private:
     bool is_taking_over_ = false;
     coord::Fault expiring_{"agent.authority", "authority_ending", coord::Severity::soon};
     coord::Fault unrenewed_{"agent.authority", "certificate_not_renewed", coord::Severity::soon};
+    coord::Fault revoked_{"agent.authority", host_is_revoked, coord::Severity::problem};
     coord::Loop loop_{io_, "keep certificate", {}, [this](const auto&) { return work(); }};
 };
 

@@ -242,6 +242,7 @@ void HostMembership::publish(const bulletins::Bulletins& bulletins) {
 
 void HostMembership::on_session_state(coord::SessionState state) {
     if (mover_) mover_->on_session_state(state);
+    if (keeper_) keeper_->on_session_state(state);
     if (!credentials_ || state != coord::SessionState::connected) return;
     coord::spawn(io_, "follow servers", follow_servers());
     coord::spawn(io_, "follow authority", keeper_->follow());

@@ -70,7 +70,9 @@ std::string encode(const JoinRequest& request) {
 
 std::string encode(const JoinAnswer& answer) {
     if (!answer.refusal.empty())
-        return json::serialize(json::object{{"refusal", answer.refusal}, {"waits", answer.waits}});
+        return json::serialize(json::object{{"refusal", answer.refusal},
+                                            {"waits", answer.waits},
+                                            {"unlisted", answer.is_unlisted}});
     json::array servers;
     for (const auto& server : answer.servers) servers.emplace_back(server);
     const json::array standbys(answer.standbys.begin(), answer.standbys.end());
@@ -105,6 +107,7 @@ Parsed<JoinAnswer> decode_join_answer(std::string_view text) {
     return decode<JoinAnswer>(text, [](const JsonReader& in, JoinAnswer& answer) {
         answer.refusal = in.text("refusal");
         answer.waits = in.flag("waits");
+        answer.is_unlisted = in.flag("unlisted");
         if (!answer.refusal.empty()) return;
         answer.proof = in.text("proof");
         answer.role = in.text("role") == "server" ? HostRole::server : HostRole::agent;

@@ -15,6 +15,9 @@
 
 namespace agent::authority {
 
+// As the secret of a request, it only asks whether the host was revoked. All releases refuse it.
+inline constexpr std::string_view no_invitation = "none";
+
 struct JoinRequest {
     std::string secret;        // of the invitation; empty: renew the certificate of this key
     std::string node;          // the host's name
@@ -38,6 +41,8 @@ struct JoinAnswer {
     std::vector<std::string> servers;   // their addresses or names
     std::vector<std::string> standbys;  // those of them that have no vote
     std::string proof;                  // if the request had one
+    bool is_unlisted = false;  // refused, because the cluster no longer admits the host's key
+    bool is_foreign = false;   // refused by the host itself: the server has another authority
 };
 
 JoinAnswer refuse_host(std::string_view why);

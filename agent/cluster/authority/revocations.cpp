@@ -98,11 +98,13 @@ coord::Task<coord::Fallible> make_room_to_revoke(const AuthorityTree& tree, Cert
     co_return coord::failure(std::move(why));
 }
 
-coord::Task<bool> note_revoked(const AuthorityTree& tree, CertifiedHost host) {
-    auto znodes = revocations_of(host);
+// The znodes have the host's key, so that the host itself can be told.
+coord::Task<bool> note_revoked(const AuthorityTree& tree, AdmittedHost listed) {
+    auto znodes = revocations_of(listed.host);
     znodes.insert(znodes.begin(), "revoked");
     for (const auto& znode : znodes) {
-        std::vector<coord::Op> ops{create_for_servers(tree.path(znode), "")};
+        const auto content = znode == znodes.front() ? std::string() : listed.key;
+        std::vector<coord::Op> ops{create_for_servers(tree.path(znode), content)};
         const auto made = co_await tree.client.multi(std::move(ops));
         if (!made) co_return false;
         if (made->first_error() != coord::Errc::ok &&
@@ -122,6 +124,11 @@ std::vector<std::string> revocations_of(const CertifiedHost& host) {
     return all;
 }
 
+coord::Task<bool> was_revoked(const AuthorityTree& tree, std::string node, std::string key) {
+    const auto noted = co_await tree.client.get_data(tree.path(revocation_of(node)));
+    co_return noted && noted->data == key;
+}
+
 coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tree,
                                                          std::string node,
                                                          coord::MembershipAnswer core,
@@ -139,7 +146,7 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
     if (room.failed()) co_return Refusal{room.why()};
     std::vector<coord::Op> ops;
     if (host.host.role == HostRole::agent) {
-        const bool is_noted = co_await note_revoked(tree, host.host);
+        const bool is_noted = co_await note_revoked(tree, host);
         if (!is_noted) co_return Refusal{no_answer};
         co_return co_await tree.remove(host, std::move(ops));
     }
@@ -158,7 +165,7 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
     }
     auto next = co_await begin_replacement(tree, std::move(replace), host.key);
     if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
-    const bool is_noted = co_await note_revoked(tree, host.host);
+    const bool is_noted = co_await note_revoked(tree, host);
     if (!is_noted) co_return Refusal{no_answer};
     ops.push_back(std::get<coord::Op>(std::move(next)));
     co_await forget_tokens(tree);  // A repeated command cannot tell that the host was a server.

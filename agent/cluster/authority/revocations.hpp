@@ -32,4 +32,8 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
                                                          coord::MembershipAnswer core,
                                                          MakeAuthority replace);
 
+// Whether the host with this name and key was revoked. False if its name has been admitted again,
+// or if release 0.4.0 has revoked it.
+coord::Task<bool> was_revoked(const AuthorityTree& tree, std::string node, std::string key);
+
 }  // namespace agent::authority

@@ -96,6 +96,30 @@ TEST_F(AdmissionsTest, an_invited_host_gets_a_certificate_and_can_connect_until_
     EXPECT_THAT(renewal.refusal, HasSubstr("has not admitted this host"));
 }
 
+TEST_F(AdmissionsTest, only_the_owner_of_a_revoked_key_learns_of_the_revocation) {
+    const auto token = invite();
+    ASSERT_THAT(join(token, "web-1", key).refusal, IsEmpty());
+    const auto renew =
+        [&](const std::string& node, const std::string& with, std::string_view secret = {}) {
+            JoinRequest request{std::string(secret), node, make_request(with)};
+            request.saved_authority = key_of(credentials.authority.certificate);
+            return ask(token, std::move(request));
+        };
+    const auto listed = renew("web-1", key, no_invitation);
+    EXPECT_FALSE(listed.is_unlisted);
+    EXPECT_THAT(listed.certificate, IsEmpty());
+
+    coord::run_task(io, revoke_host(admissions.tree(), "web-1", {}, {}));
+
+    const auto told = renew("web-1", key);
+    EXPECT_TRUE(told.is_unlisted);
+    EXPECT_TRUE(renew("web-1", key, no_invitation).is_unlisted);
+    const auto stranger = make_private_key();
+    EXPECT_NE(renew("web-1", stranger).refusal, told.refusal);
+    EXPECT_EQ(renew("web-1", stranger).refusal, renew("unknown", stranger).refusal);
+    EXPECT_FALSE(renew("web-1", stranger, no_invitation).is_unlisted);
+}
+
 TEST_F(AdmissionsTest, a_certificate_of_the_authority_alone_opens_nothing) {
     const auto stolen = issue(credentials.authority,
                               make_request(key),
