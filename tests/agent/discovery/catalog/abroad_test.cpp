@@ -164,8 +164,8 @@ TEST_F(AbroadTest, the_virtual_address_and_the_link_for_nss_follow_the_plain_nam
     const auto redirection = connections::choose_targets(1, *whole(), {plain, {0, 24}});
     const auto link = nss::NameLinkTable(rules).put("web", whole(), {});
 
-    ASSERT_EQ(redirection.of_containers.size(), 1U);
-    EXPECT_EQ(net::format_ipv4(redirection.of_containers.front().address), "10.2.0.1");
+    ASSERT_EQ(redirection.any.of_containers.size(), 1U);
+    EXPECT_EQ(net::format_ipv4(redirection.any.of_containers.front().address), "10.2.0.1");
     EXPECT_THAT(link.value().target, testing::EndsWith(" 10.2.0.1"));
 }
 
