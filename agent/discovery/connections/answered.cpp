@@ -123,13 +123,24 @@ std::string AnsweredEndpoints::node_at(const host::Endpoint& endpoint) const {
 
 bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
                                    const std::set<host::Endpoint>& silent) const {
+    // Programs may use only a named port, so its silence counts for the whole instance.
+    const auto fails = [&](const host::Endpoint& one) {
+        return one == endpoint || silent.contains(one);
+    };
     return std::ranges::all_of(find_at(endpoint), [&](const auto* service) {
-        const auto answers = [&](const auto& one) { return !silent.contains(one.first); };
-        if (std::ranges::any_of(service->abroad.nodes, answers)) return true;
+        const auto answers = [&](const auto& instance) {
+            return std::ranges::none_of(endpoints_of(instance), fails);
+        };
+        const auto serves = [&](const catalog::Choice& choice) {
+            return choice.site != nullptr && catalog::is_in(choice.rule) &&
+                   choice.rule != catalog::Rule::stand_by && answers(*choice.instance);
+        };
+        if (!service->abroad.nodes.empty() &&
+            std::ranges::any_of(catalog::select(*service->view, question_), serves))
+            return true;
         if (service->abroad.replaces_home) return false;
         return std::ranges::any_of(service->view->instances, [&](const auto& instance) {
-            return is_in(&instance, service->is_open()) && !is_among(instance, silent) &&
-                   std::ranges::count(endpoints_of(instance), endpoint) == 0;
+            return is_in(&instance, service->is_open()) && answers(instance);
         });
     });
 }

@@ -85,6 +85,27 @@ TEST(AnsweredEndpoints, has_the_instances_of_a_site_while_the_name_has_failed_ov
     EXPECT_FALSE(answered.has_others(one, {one, other})) << "the passive instance takes no client";
 }
 
+TEST(AnsweredEndpoints, an_instance_with_any_silent_port_is_not_another_one) {
+    auto web = *support::make_service("web", {{answering_host}, {nullptr, "10.0.0.8"}});
+    for (auto& instance : support::edit(web))
+        support::change_record(
+            instance, [](auto& record) { record.service.ports.emplace_back().port = 9001; });
+    const sites::Sites sites{{support::linked_site("east"), support::own_site("west")}, {{"web"}}};
+    const auto abroad =
+        catalog::arrange(nullptr, {{"east", web.instances}}, sites, sites.rule_of("web"));
+    const host::Endpoint one(answered_at("10.0.0.7").address(), 9001);
+    const host::Endpoint other(answered_at("10.0.0.8").address(), 9001);
+    for (const auto& view :
+         {std::make_shared<const catalog::ServiceView>(web), catalog::make_whole("web", abroad)}) {
+        AnsweredEndpoints answered({.where = {catalog::Scope::plain}});
+
+        answered.put("web", view);
+
+        EXPECT_TRUE(answered.has_others(one, {one}));
+        EXPECT_FALSE(answered.has_others(one, {one, other}));
+    }
+}
+
 std::set<host::Endpoint> select_endpoints(const catalog::ServiceView& service,
                                           const catalog::Question& question) {
     std::set<host::Endpoint> all;
