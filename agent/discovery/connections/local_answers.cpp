@@ -1,5 +1,6 @@
 #include "agent/discovery/connections/local_answers.hpp"
 
+#include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/connections/endpoints.hpp"
 
@@ -40,11 +41,11 @@ find_own(const catalog::Instances& all, const std::string& node, const std::stri
     return nullptr;
 }
 
-// `listed` may be null.
-InstanceView without_new_tags(InstanceView own, const InstanceView* listed) {
+// `listed` may be null. `enters`: the catalog has it in no answer, so another may have its role now.
+InstanceView without_new_tags(InstanceView own, const InstanceView* listed, bool enters) {
     auto record = own.record.unpack();
-    std::erase_if(record.service.tags, [listed](const auto& tag) {
-        return listed == nullptr || !catalog::has_tag(*listed, tag);
+    std::erase_if(record.service.tags, [listed, enters](const auto& tag) {
+        return listed == nullptr || !catalog::has_tag(*listed, tag) || (enters && is_role(tag));
     });
     own.record = PackedRecord(record);
     if (listed == nullptr) return own;
@@ -62,12 +63,14 @@ auto seen_by_clients(const InstanceView& one) {
                       one.record.tags().size());
 }
 
+bool has_priority(const InstanceView& one) {
+    return catalog::may_have_settings(one) &&
+           one.record.meta().contains(std::string(catalog::priority_key));
+}
+
 bool has_stand_ins(const catalog::ServiceView* service) {
     if (service != nullptr && service->abroad && service->abroad->rule) return true;
-    return std::ranges::any_of(catalog::instances_of(service), [](const auto& one) {
-        return catalog::may_have_settings(one) &&
-               one.record.meta().contains(std::string(catalog::priority_key));
-    });
+    return std::ranges::any_of(catalog::instances_of(service), has_priority);
 }
 
 InstanceView with_failed_check(InstanceView instance, const char* why) {
@@ -95,13 +98,14 @@ LocalAnswers::add_own(const std::string& name, const View& service, Own& own) co
     for (auto at = own.begin(); at != own.end();) {
         const auto& [id, now] = *at;
         const auto* const listed = find_own(instances_of(service.get()), rules_.node, id);
-        const auto shown = now ? std::optional(without_new_tags(*now, listed)) : std::nullopt;
+        const bool enters = now && (listed == nullptr || (serves(&*now) && !serves(listed)));
+        const auto shown =
+            now ? std::optional(without_new_tags(*now, listed, enters)) : std::nullopt;
         const bool is_same = listed == nullptr
                                  ? !shown
                                  : shown && seen_by_clients(*shown) == seen_by_clients(*listed);
         at = is_same ? own.erase(at) : std::next(at);
-        const bool is_new = shown && (listed == nullptr || (serves(&*shown) && !serves(listed)));
-        if (is_same || (is_new && !may_enter)) continue;
+        if (is_same || (enters && (!may_enter || has_priority(*now)))) continue;
         if (listed != nullptr) edit.goes.push_back(listed);
         if (shown) edit.comes.push_back(*shown);
     }

@@ -105,6 +105,23 @@ TEST_F(LocalAnswersTest, an_own_instance_does_not_take_over_from_a_stand_by) {
     EXPECT_EQ(answered(), Ports{2});
 }
 
+TEST_F(LocalAnswersTest, an_own_instance_that_recovers_is_no_second_primary) {
+    list({{own, "", 1, {"primary", "v2"}, Health::critical}, {other, "", 2, {"primary"}}});
+
+    know({{own, "", 1, {"primary", "v2"}}});
+
+    EXPECT_EQ(answered({"primary"}), Ports{2});
+    EXPECT_EQ(answered({"v2"}), Ports{1});
+}
+
+TEST_F(LocalAnswersTest, an_own_instance_does_not_make_stand_bys_of_the_others) {
+    list({{other, "", 2}});
+
+    know({{.node = own, .port = 1, .meta = {{"dns-priority", "0"}}}});
+
+    EXPECT_EQ(answered(), Ports{2});
+}
+
 TEST_F(LocalAnswersTest, a_service_that_the_catalog_lacks_comes_and_goes) {
     answers.take(std::make_shared<const catalog::Publication>(support::publication(1)));
     know({{own, "", 1, {"primary"}}});
