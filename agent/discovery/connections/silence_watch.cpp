@@ -113,8 +113,7 @@ void SilenceWatch::begin() {
 }
 
 void SilenceWatch::set_decides_answers(bool decides) {
-    if (std::exchange(decides_answers_, decides) == decides) return;
-    if (is_always_on_) return silence_.forget_guesses();
+    if (std::exchange(decides_answers_, decides) == decides || is_always_on_) return;
     if (decides) return begin();
     watching_.stop();
     silence_ = Silence(rules_);
@@ -176,6 +175,8 @@ void SilenceWatch::run_tests(const coord::Loop::Run& run, const std::vector<Sile
 coord::Task<void> SilenceWatch::watch(coord::Loop::Run run) {
     read_some_services();
     follow_failures(run);
+    // In each step, because the test of a guess may end after the core is back.
+    if (!decides_answers_) silence_.forget_guesses();
     tell_change();
     if (hung_ && has_core_)
         needs_.closer.close(hung_->take_due(

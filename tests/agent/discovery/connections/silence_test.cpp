@@ -115,6 +115,18 @@ TEST_F(SilenceTest, a_guess_counts_only_if_it_is_refused_and_is_no_problem) {
     EXPECT_EQ(silence.suspects(), Endpoints{});
 }
 
+TEST_F(SilenceTest, a_guess_whose_test_was_in_progress_is_forgotten_afterwards) {
+    silence.suspect({on(7)}, true, now);
+    silence.forget_guesses();
+    silence.report(on(7), Outcome::refused, 1ms, now);
+
+    silence.forget_guesses();
+    test(Outcome::refused);
+
+    EXPECT_EQ(silent, Endpoints{});
+    EXPECT_EQ(silence.suspects(), Endpoints{});
+}
+
 TEST_F(SilenceTest, guesses_ever_more_rarely_for_a_program_that_fails_all_day) {
     int guesses = 0;
     for (const auto end = now + 300s; now < end; now += 100ms)
