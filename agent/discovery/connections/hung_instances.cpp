@@ -11,7 +11,8 @@ namespace {
 std::chrono::milliseconds find_failing_interval(const catalog::InstanceView& instance) {
     std::chrono::milliseconds longest{0};
     for (const auto& [check, status] : instance.record.checks())
-        if (status.health == Health::critical) longest = std::max(longest, check.interval);
+        if (status.health == Health::critical)
+            longest = std::max({longest, check.interval, check.timeout});
     return longest;
 }
 

@@ -15,12 +15,13 @@ protected:
         return {boost::asio::ip::make_address("10.0.0.1"), port};
     }
     // The first of two instances is hung.
-    void serve(Seconds interval, Health other = Health::passing) {
+    void serve(Seconds interval, Health other = Health::passing, Seconds timeout = {}) {
         const auto node = support::make_node("host1", "10.0.0.1");
         auto db = *support::make_service(
             "db", {{node, "", 1, {}, Health::critical}, {node, "", 2, {}, other}});
         support::change_record(support::edit(db)->front(), [&](auto& record) {
             record.checks.emplace_back().definition.interval = interval;
+            record.checks.back().definition.timeout = timeout;
         });
         answered.put("db", std::make_shared<const catalog::ServiceView>(db));
     }
@@ -59,6 +60,9 @@ TEST_F(HungInstancesTest, waits_for_two_further_checks) {
 
     EXPECT_FALSE(is_due(59));
     EXPECT_TRUE(is_due(60));
+    serve(Seconds(1), Health::passing, Seconds(30));
+    EXPECT_FALSE(is_due(119));
+    EXPECT_TRUE(is_due(120));
 }
 
 TEST_F(HungInstancesTest, needs_another_instance_that_this_host_reaches) {
