@@ -108,17 +108,21 @@ std::set<std::string> AnsweredEndpoints::services_at(const host::Endpoint& endpo
 }
 
 std::string AnsweredEndpoints::node_at(const host::Endpoint& endpoint) const {
-    std::string node;
     const auto services = find_at(endpoint);
-    if (services.empty()) return node;
+    if (services.empty()) return {};
     const auto& service = *services.front();
     if (service.abroad.nodes.contains(endpoint)) return service.abroad.nodes.at(endpoint);
-    for (const auto& instance : service.view->instances) {
-        if (std::ranges::count(endpoints_of(instance), endpoint) > 0 &&
-            is_in(&instance, service.is_open()))
-            node = instance.record.node();
+    // Comparing texts is much cheaper than parsing addresses, and usually finds it.
+    const auto address = endpoint.address().to_string();
+    for (const bool by_text : {true, false}) {
+        for (const auto& instance : service.view->instances) {
+            if (by_text && instance.address() != address) continue;
+            if (std::ranges::count(endpoints_of(instance), endpoint) > 0 &&
+                is_in(&instance, service.is_open()))
+                return std::string(instance.record.node());
+        }
     }
-    return node;
+    return {};
 }
 
 bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,

@@ -33,6 +33,14 @@ TEST(AnsweredEndpoints, has_only_instances_in_answers_with_an_address_and_a_port
               (std::vector{answered_at("10.0.0.7"), answered_at("10.0.0.1")}));
 }
 
+TEST(AnsweredEndpoints, finds_the_node_of_an_address_in_another_spelling) {
+    AnsweredEndpoints answered({});
+
+    answered.put("web", support::make_service("web", {{answering_host, "::ffff:10.0.0.1"}}));
+
+    EXPECT_EQ(answered.node_at(answered_at("10.0.0.1")), "host7");
+}
+
 TEST(AnsweredEndpoints, keeps_an_endpoint_while_any_service_has_it) {
     AnsweredEndpoints answered({});
     for (const auto* name : {"web", "api"})
