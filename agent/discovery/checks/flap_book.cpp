@@ -7,6 +7,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/gate/unreached.hpp"
 
 #include <fmt/format.h>
 
@@ -31,8 +32,18 @@ std::string describe_series(const FlapBook::Series& series) {
 bool is_said_to_flap(const catalog::InstanceView& instance) {
     return instance.node &&
            std::ranges::any_of(instance.node->record.problems, [&](const Problem& problem) {
-               return problem.name == is_flapping && problem.about == instance.record.id();
+               return problem.name == is_flapping &&
+                      (problem.about.empty() || problem.about == instance.record.id());
            });
+}
+
+bool is_said_unreachable(const catalog::InstanceView& instance,
+                         const gate::UnreachedByClient& unreached) {
+    for (const auto& [client, reports] : unreached)
+        for (const auto& report : reports)
+            if (report.host == instance.record.node() && report.is_about(instance.record.service()))
+                return true;
+    return false;
 }
 
 }  // namespace
@@ -73,7 +84,9 @@ void FlapBook::pass_time(Time now) {
     }
 }
 
-bool has_stand_in(const catalog::ServiceView& service, const InstanceRecord& flapping) {
+bool has_stand_in(const catalog::ServiceView& service,
+                  const InstanceRecord& flapping,
+                  const gate::UnreachedByClient& unreached) {
     return std::ranges::any_of(service.instances, [&](const catalog::InstanceView& other) {
         const bool serves = other.health == Health::passing && other.hold == catalog::Hold::none &&
                             !other.draining && !other.maintenance;
@@ -81,7 +94,8 @@ bool has_stand_in(const catalog::ServiceView& service, const InstanceRecord& fla
             other.record.node() == flapping.node && other.record.id() == flapping.service.id;
         return serves && !is_itself && !is_said_to_flap(other) &&
                std::ranges::all_of(flapping.service.tags,
-                                   [&](const auto& tag) { return catalog::has_tag(other, tag); });
+                                   [&](const auto& tag) { return catalog::has_tag(other, tag); }) &&
+               !is_said_unreachable(other, unreached);
     });
 }
 

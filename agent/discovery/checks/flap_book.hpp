@@ -9,6 +9,7 @@
 
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/gate/unreached.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -64,7 +65,9 @@ private:
 };
 
 // Whether an instance of the service can take all clients of `flapping`: it passes, has all its
-// tags, and does not flap itself.
-bool has_stand_in(const catalog::ServiceView& service, const InstanceRecord& flapping);
+// tags, all clients reach it, and neither it nor its host flaps.
+bool has_stand_in(const catalog::ServiceView& service,
+                  const InstanceRecord& flapping,
+                  const gate::UnreachedByClient& unreached);
 
 }  // namespace agent::checks

@@ -10,6 +10,7 @@
 #include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/checks/flap_book.hpp"
+#include "agent/discovery/gate/unreached.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -95,6 +96,7 @@ void FlapWatch::review() {
     problems_.clear();
     is_any_due_out_ = false;
     std::map<std::string, std::string> kept_out;
+    gate::UnreachedByClient unreached;
     for (const auto& [id, series] : book_.all()) {
         if (series.text.empty()) continue;
         auto instance = find_own(registrar_, id);
@@ -107,9 +109,10 @@ void FlapWatch::review() {
         }
         if (!instance || instance->service.name != series.last.service) continue;
         if (now < series.out_until) {
-            is_any_due_out_ = true;
+            if (!std::exchange(is_any_due_out_, true))
+                unreached = gate::list_unreached(options_.catalog.list_nodes());
             const auto all = catalog::unite(options_.catalog.find_spellings(series.last.service));
-            if (all && has_stand_in(*all, *instance))
+            if (all && has_stand_in(*all, *instance, unreached))
                 kept_out[id] = "it is flapping, and is kept out for " +
                                net::short_duration(series.time_out) + " after its latest failure";
         }

@@ -4,6 +4,7 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
+#include "agent/discovery/gate/unreached.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -135,8 +136,9 @@ TEST(HasStandIn, only_a_steady_passing_instance_with_all_tags_is_one) {
     InstanceRecord own;
     own.node = "host1";
     own.service.id = "db-1";
+    gate::UnreachedByClient unreached;
     const auto stands_in = [&](const support::Instance& other) {
-        return has_stand_in(*support::make_service("db", {{.node = here}, other}), own);
+        return has_stand_in(*support::make_service("db", {{.node = here}, other}), own, unreached);
     };
 
     EXPECT_TRUE(stands_in({.node = there}));
@@ -144,6 +146,12 @@ TEST(HasStandIn, only_a_steady_passing_instance_with_all_tags_is_one) {
     EXPECT_FALSE(stands_in({.node = there, .health = Health::warning}));
     EXPECT_FALSE(stands_in({.node = there, .draining = true}));
     EXPECT_FALSE(stands_in({.node = there, .hold = catalog::Hold::many}));
+    record.problems = {{.name = is_flapping}};
+    EXPECT_FALSE(stands_in({.node = support::make_node("host2", "10.0.0.2", record)}));
+    unreached["client"] = {{"host2", "DB"}};
+    EXPECT_FALSE(stands_in({.node = there}));
+    unreached["client"] = {{"host2", "web"}, {"host3", ""}};
+    EXPECT_TRUE(stands_in({.node = there}));
     own.service.tags = {"primary"};
     EXPECT_FALSE(stands_in({.node = there, .tags = {"replica"}}));
     EXPECT_TRUE(stands_in({.node = there, .tags = {"Primary", "v2"}}));
