@@ -1,4 +1,3 @@
-// Tested by: tests/system/changing_tags_test.py
 #include "agent/discovery/checks/role_watch.hpp"
 
 #include "agent/base/model/check.hpp"
@@ -24,13 +23,22 @@
 namespace agent::checks {
 namespace {
 
+// Agents of release 0.4.0 do not find a missing role in the catalog. Later ones ignore the report.
+bool needs_report_of_missing(const catalog::Catalog& catalog) {
+    return std::ranges::any_of(catalog.list_nodes(), [](const auto& node) {
+        return node->record.version.starts_with("0.4.");
+    });
+}
+
 // Returns what is wrong; empty if nothing is, or another host reports it.
-std::string find_role_fault(const catalog::ServiceView& service,
+std::string find_role_fault(const catalog::Catalog& catalog,
+                            const catalog::ServiceView& service,
                             const std::string& tag,
                             std::string_view here) {
     constexpr std::size_t named_max = 4;
     std::vector<std::string> holders;
     bool is_reporter = false;
+    bool is_undecided = false;
     for (const auto& instance : service.instances) {
         if (instance.hold != catalog::Hold::none) continue;
         const auto& record = instance.record;
@@ -39,10 +47,13 @@ std::string find_role_fault(const catalog::ServiceView& service,
         for (const auto& [check, status] : record.checks()) {
             if (!catalog::is_same_name(check.tag, tag)) continue;
             if (!std::exchange(is_reporter, true) && record.node() != here) return {};
+            is_undecided = is_undecided || status.output.empty();
         }
     }
     const auto count = holders.size();
-    if (!is_reporter || count <= 1) return {};
+    if (!is_reporter || count == 1) return {};
+    if (count == 0)
+        return !is_undecided && needs_report_of_missing(catalog) ? role_is_missing + tag : "";
     holders.resize(std::min(count, named_max));
     return fmt::format("{} instances have the tag {}: {}", count, tag, fmt::join(holders, ", "));
 }
@@ -72,7 +83,10 @@ Problems RoleWatch::find_timeouts() const {
         if (!check || found_health(*check) == Health::passing) continue;
         const auto& owner = check->definition.service_id;
         const auto instance = registrar_.find_instance(owner);
-        if (!instance || aggregate(*instance, &registrar_.node()) == Health::critical) continue;
+        const auto& node = registrar_.node();
+        if (!instance || instance->drain || node.drain ||
+            aggregate(*instance, &node) == Health::critical)
+            continue;
         const auto& service = instance->service.name;
         all.push_back({.name = "tag_check_timeout",
                        .text = fmt::format("{} may be hung: it lacks the tag {} because check {} "
@@ -96,7 +110,8 @@ Problems RoleWatch::problems() const {
     auto all = find_timeouts();
     for (const auto& [name, tag] : roles) {
         const auto service = catalog::unite(catalog_.find_spellings(name));
-        auto fault = service ? find_role_fault(*service, tag, registrar_.node().name) : "";
+        auto fault =
+            service ? find_role_fault(catalog_, *service, tag, registrar_.node().name) : "";
         if (fault.empty()) continue;
         all.push_back({.name = "role_unclear",
                        .text = std::move(fault),

@@ -6,7 +6,8 @@
 // Read by: `roster status`.
 // Thread:  agent.
 // Holds:   this concerns the tags `primary`, `master` and `leader`, if checks give them. Of the hosts
-//          with such a check, only the first reports it. Picture notices that no instance has the tag.
+//          with such a check, only the first reports it. Picture notices that no instance has the tag;
+//          that is reported here only while the cluster has agents of release 0.4.0.
 //          A timeout is reported only for an instance in the answers: a critical one has a diagnosis.
 
 #include "agent/base/model/problem.hpp"
@@ -20,6 +21,9 @@
 #include <utility>
 
 namespace agent::checks {
+
+// The beginning of the text of that report, as in release 0.4.0.
+inline constexpr const char* role_is_missing = "no instance on any host has the tag ";
 
 class RoleWatch {
 public:

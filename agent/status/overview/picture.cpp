@@ -1,6 +1,7 @@
 #include "agent/status/overview/picture.hpp"
 
 #include "agent/base/model/shell_word.hpp"
+#include "agent/discovery/checks/role_watch.hpp"
 #include "agent/discovery/gate/waiters.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/flapping_lines.hpp"
@@ -340,10 +341,6 @@ void Picture::add_unreached(const Reader& reader, Overview& to) const {
 }
 
 void Picture::add_roles(const Reader& reader, Overview& to) const {
-    // Agents of release 0.4.0 report a missing role themselves, without any patience.
-    std::erase_if(to.wrong, [&](const Line& line) {
-        return line.problem == role_is_unclear && roles_.all().contains(line.name);
-    });
     for (const auto& [name, role] : roles_.all()) {
         const auto& service = services_.at(name);
         const auto& sum = service.sum;
@@ -400,7 +397,8 @@ void Picture::add_problems(const Reader& reader,
                            const Problems& problems,
                            Overview& to) const {
     for (const auto& problem : filter_problems(problems, reader)) {
-        if (problem.name == is_not_reached) continue;  // See add_unreached().
+        if (problem.name == is_not_reached) continue;                     // See add_unreached().
+        if (problem.text.starts_with(checks::role_is_missing)) continue;  // See add_roles().
         auto line = line_of(host, problem.text, problem.since_ms);
         if (problem.name == gate::waits_at_gate) line.level = Level::off;
         line.problem = problem.name;

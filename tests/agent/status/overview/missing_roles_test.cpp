@@ -98,6 +98,18 @@ TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one
     EXPECT_FALSE(drained.is_well());
 }
 
+TEST_F(MissingRolesTest, the_report_of_an_older_agent_does_not_outlast_a_switch) {
+    NodeRecord old;
+    old.problems = {{.name = role_is_unclear,
+                     .text = "no instance on any host has the tag primary",
+                     .service = "db"}};
+    auto step = support::publication(4);
+    step.nodes = {{.after = support::make_node("old", "", old)}};
+    picture.apply(step);
+
+    EXPECT_TRUE(show(db({replica, primary})).is_well());
+}
+
 TEST_F(MissingRolesTest, other_tags_may_be_absent_and_a_role_ends_with_its_checks) {
     EXPECT_FALSE(show(db({replica})).is_well());
     tag = "replica";
