@@ -91,7 +91,9 @@ void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
         return false;
     });
     if (roles.are_filled) roles.lost_ms = now_ms;
-    roles.are_filled = !missing_.contains(name);
+    // A drain often comes before a switch, which then gets its usual time.
+    const auto missing = missing_.find(name);
+    roles.are_filled = missing == missing_.end() || missing->second.is_drained;
     if (roles.tags.empty()) roles_.erase(found);
 }
 

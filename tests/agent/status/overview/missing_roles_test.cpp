@@ -96,6 +96,12 @@ TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one
     const auto drained = show(db({primary, replica}));
     EXPECT_TRUE(drained.wrong.empty());
     EXPECT_FALSE(drained.is_well());
+
+    now_ms += 60'000;
+    primary.tags.clear();
+    EXPECT_TRUE(show(db({primary, replica})).wrong.empty()) << "the switch after the drain";
+    now_ms += 5'000;
+    EXPECT_EQ(picture.look().wrong.size(), 1U);
 }
 
 TEST_F(MissingRolesTest, the_report_of_an_older_agent_does_not_outlast_a_switch) {
