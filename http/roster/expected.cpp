@@ -30,13 +30,13 @@ constexpr std::size_t expecting_owner_bytes_max = 512;
 
 json::object encode_expected(Api& api, const std::string& service) {
     const auto& record = api.picture.expected().find(service);
-    const auto line = api.picture.find(service);
-    const bool is_missed = !line && record.is_missed();
-    const auto serving = line ? line->serving : 0;
-    const bool is_short = line && serving < record.number().value_or(0);
+    const auto counted = api.picture.count_serving(service);
+    const bool is_missed = !counted && record.is_missed();
+    const auto serving = counted.value_or(0);
+    const bool is_short = counted && serving < record.number().value_or(0);
     const auto* state = is_missed  ? (record.is_notice() ? "notice" : "missed")
                         : is_short ? "short"
-                        : line     ? "well"
+                        : counted  ? "well"
                                    : "gone";
     return {{"Service", text(service)},
             {"Expected", record.number() ? json::value(*record.number()) : json::value()},
@@ -47,7 +47,7 @@ json::object encode_expected(Api& api, const std::string& service) {
             {"Serving", serving},
             {"State", state},
             {"Why", text(is_missed ? agent::overview::explain_missed(record) : std::string())},
-            {"SinceMs", line ? record.short_ms : record.ended_ms}};
+            {"SinceMs", counted ? record.short_ms : record.ended_ms}};
 }
 
 std::optional<Response> refuse_expected_name(const std::string& name) {

@@ -53,9 +53,12 @@ std::string of_roles(const std::vector<Line>& lines) {
 // For services that are out of service, wholly or for some clients. Empty if there are none.
 std::string of_outages(const Overview& overview) {
     const auto down = names_of(overview, Subject::service, Level::down);
+    const auto with_instances =
+        static_cast<std::size_t>(std::ranges::count_if(overview.wrong, lacks_role) +
+                                 std::ranges::count_if(overview.on_purpose, lacks_role));
+    const auto all_down = std::max(down.size() + with_instances, overview.down) - with_instances;
     if (!down.empty())
-        return name_some(down, overview.down) +
-               (std::max(down.size(), overview.down) == 1 ? " has" : " have") +
+        return name_some(down, all_down) + (all_down == 1 ? " has" : " have") +
                " no instance in service.";
     if (const auto roles = of_roles(overview.wrong); !roles.empty()) return roles + ".";
     if (const auto moved = names_with(overview, has_failed_over); !moved.empty())

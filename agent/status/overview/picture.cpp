@@ -319,28 +319,40 @@ void Picture::add_given_up(const Reader& reader, Overview& to) {
 }
 
 // An instance that some hosts cannot reach does not count as serving.
+std::vector<Line> Picture::find_unreached(const std::string& name, const Reader& reader) const {
+    auto lines = unreached_.find(name, reader, own_.node);
+    const auto service = services_.find(name);
+    if (service == services_.end()) return lines;
+    const auto& sum = service->second.sum;
+    const auto is_in_service = [&](const Line& line) {
+        return std::ranges::any_of(service->second.view->instances.on_node(line.about),
+                                   [&](const auto& one) { return is_in(judge(one, question_)); });
+    };
+    const auto out = static_cast<std::size_t>(std::ranges::count_if(lines, is_in_service));
+    for (auto& line : lines) {
+        line.serving = sum.serving - std::min(out, sum.serving);
+        line.all = sum.all;
+    }
+    return lines;
+}
+
 void Picture::add_unreached(const Reader& reader, Overview& to) const {
     for (const auto& name : unreached_.services()) {
-        auto lines = unreached_.find(name, reader, own_.node);
-        const auto service = services_.find(name);
-        const auto sum = service == services_.end() ? ServiceSum() : service->second.sum;
-        if (!lines.empty() && sum.all > 0 && sum.level == Level::well) ++to.trouble;
-        const auto is_in_service = [&](const Line& line) {
-            return sum.serving > 0 &&
-                   std::ranges::any_of(
-                       service->second.view->instances.on_node(line.about),
-                       [&](const auto& one) { return is_in(judge(one, question_)); });
-        };
-        const auto out = static_cast<std::size_t>(std::ranges::count_if(lines, is_in_service));
-        for (auto& line : lines) {
-            line.serving = sum.serving - std::min(out, sum.serving);
-            line.all = sum.all;
-            to.wrong.push_back(std::move(line));
-        }
+        auto lines = find_unreached(name, reader);
+        if (!lines.empty() && services_.contains(name) && !noted_.contains(name)) ++to.trouble;
+        for (auto& line : lines) to.wrong.push_back(std::move(line));
     }
 }
 
+// A service without a primary counts as down, instead of by the level of its other lines.
 void Picture::add_roles(const Reader& reader, Overview& to) const {
+    if (roles_.all().empty()) return;
+    std::map<std::string, Level, catalog::FoldedOrder> counted;
+    for (const auto& line : to.wrong) {
+        const bool counts =
+            line.problem.empty() || (line.problem == is_not_reached && !noted_.contains(line.name));
+        if (line.subject == Subject::service && counts) counted.emplace(line.name, line.level);
+    }
     for (const auto& [name, role] : roles_.all()) {
         const auto& service = services_.at(name);
         const auto& sum = service.sum;
@@ -350,8 +362,12 @@ void Picture::add_roles(const Reader& reader, Overview& to) const {
         const auto until_ms =
             excuse_missing(role, sum, planned_.find_service(name, now_ms_), now_ms_);
         line.until_ms = until_ms.value_or(0);
-        if (!until_ms && sum.level == Level::well && !unreached_.has(name)) ++to.trouble;
         (until_ms ? to.on_purpose : to.wrong).push_back(std::move(line));
+        ++to.down;
+        if (const auto before = counted.find(name); before != counted.end())
+            --(before->second == Level::few ? to.few : to.trouble);
+        else if (noted_.contains(name))
+            --to.off;
     }
 }
 
@@ -708,15 +724,20 @@ std::optional<Line> Picture::find(const std::string& service, const Reader& read
     if (found == services_.end()) return std::nullopt;
     auto line = line_of(found->second.view->name, found->second.sum);
     if (!sees(reader.sees_host, line.host)) line.host.clear();
-    auto others = unreached_.find(service, reader, own_.node);
+    auto others = find_unreached(service, reader);
     if (const auto role = roles_.all().find(service); role != roles_.all().end())
         others = {describe_missing(line.name, role->second, found->second.sum)};
-    if (others.empty() || others.front().level <= line.level) return line;
-    auto& worse = others.front();
-    worse.serving = line.serving;
-    worse.all = line.all;
-    worse.expected = line.expected;
-    return std::move(worse);
+    if (others.empty()) return line;
+    auto& other = others.front();
+    line.serving = other.serving;
+    other.expected = line.expected;
+    return std::move(other.level > line.level ? other : line);
+}
+
+std::optional<std::size_t> Picture::count_serving(std::string_view service) {
+    sum_up_changed();
+    const auto found = services_.find(service);
+    return found == services_.end() ? std::nullopt : std::optional(found->second.sum.serving);
 }
 
 }  // namespace agent::overview

@@ -65,6 +65,8 @@ public:
     [[nodiscard]] bool is_well(std::string_view service);
     // One service, also if it is well; nothing if it has no instances.
     [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
+    // Whatever its roles are, and whoever can reach it; nothing if it has no instances.
+    [[nodiscard]] std::optional<std::size_t> count_serving(std::string_view service);
     [[nodiscard]] const bulletins::Bulletins& bulletins() const { return bulletins_; }
     [[nodiscard]] const MissedServices& expected() const { return expected_; }
     [[nodiscard]] const OwnState& own() const { return own_; }
@@ -105,6 +107,8 @@ private:
     void add_services(const Reader& reader, Overview& to) const;
     void add_missed(const Reader& reader, std::size_t lines_max, Overview& to) const;
     void add_given_up(const Reader& reader, Overview& to);
+    [[nodiscard]] std::vector<Line> find_unreached(const std::string& name,
+                                                   const Reader& reader) const;
     void add_unreached(const Reader& reader, Overview& to) const;
     void add_roles(const Reader& reader, Overview& to) const;
     void add_hosts(const Reader& reader, Overview& to) const;

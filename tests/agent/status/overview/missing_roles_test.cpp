@@ -72,9 +72,25 @@ TEST_F(MissingRolesTest, a_role_may_move_for_one_interval_and_is_then_a_problem)
     EXPECT_EQ(overview.text, "db has no primary.");
     EXPECT_FALSE(picture.is_well("db"));
     EXPECT_EQ(picture.find("db").value().level, Level::down);
+    EXPECT_EQ(picture.find("db").value().serving, 0U);
+    EXPECT_EQ(picture.count_serving("db"), 3U);
     EXPECT_TRUE(picture.look({.sees_service = [](auto) { return false; }}).is_well());
 
     EXPECT_TRUE(show(db({replica, primary})).is_well());
+}
+
+TEST_F(MissingRolesTest, such_a_service_counts_once_and_as_down) {
+    const support::Instance failed{.node = host, .health = Health::critical};
+    const support::Instance drained{.node = host, .draining = true};
+    for (const auto& other : {replica, failed, drained}) {
+        const auto overview = show(db({replica, other}));
+        EXPECT_EQ(overview.down, 1U);
+        EXPECT_EQ(overview.few + overview.trouble + overview.off, 0U);
+    }
+
+    const auto both = show(support::make_service("web", {failed}));
+    EXPECT_EQ(both.down, 2U);
+    EXPECT_TRUE(both.text.starts_with("web has ")) << both.text;
 }
 
 TEST_F(MissingRolesTest, a_new_service_has_time_to_find_its_primary) {

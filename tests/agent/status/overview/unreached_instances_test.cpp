@@ -86,6 +86,7 @@ TEST(UnreachedInstances, their_service_is_not_well_and_they_do_not_count_as_serv
     EXPECT_EQ(overview.trouble, 1U);
     EXPECT_FALSE(picture.is_well("web"));
     EXPECT_EQ(picture.find("web").value().level, Level::trouble);
+    EXPECT_EQ(picture.find("web").value().serving, 1U);
 
     step = support::publication(6);
     step.nodes = {support::gone_node("a")};
