@@ -29,9 +29,8 @@ public:
 
     void start();
     void report_start() const;  // to systemd, which then starts the programs that need names
-    void note_host_stays_up() const {
-        groups_.own.registrar.note_host_stays_up();
-    }  // before stop()
+    // Call it before stop().
+    void note_host_stays_up() const { groups_.own.registrar.note_host_stays_up(); }
     coord::Task<void> stop(host::Ending ending);
     // Waits for the disk, and ends the embedded core. Call it when the io_context has stopped.
     void join() const;

@@ -163,9 +163,8 @@ void Daemon::stop(const std::string& why, host::Ending ending) {
     stopping_since_ = now;
     coord::logger("agent").info(
         "stopping why=\"{}\" leave={}", why, ending == host::Ending::leaves);
-    // Without systemd, a signal does not tell whether the whole host is going down.
-    if (ending == host::Ending::leaves && host::ServiceManager::is_present() &&
-        !host::ServiceManager::is_shutdown())
+    // A signal does not tell whether the whole host is going down, and the bus may be gone by then.
+    if (ending == host::Ending::leaves && host::ServiceManager::host_stays_up())
         agent_.note_host_stays_up();
     // Some units lack the settings of ours that restart the agent.
     replaces_itself_ = end_ == End::start_again && sockets_ &&

@@ -162,6 +162,13 @@ bool ServiceManager::is_shutdown() {
            !ask_bus([](auto* bus) { return !system_state(bus).empty(); });
 }
 
+bool ServiceManager::host_stays_up() {
+    return is_present() && std::getenv("INVOCATION_ID") != nullptr && ask_bus([](auto* bus) {
+               const auto state = system_state(bus);
+               return !state.empty() && state != "stopping";
+           });
+}
+
 bool ServiceManager::restarts_after(int exit_code) {
     return ask_bus([exit_code](auto* bus) { return is_forced(bus, exit_code); });
 }

@@ -39,6 +39,8 @@ public:
     [[nodiscard]] static bool is_restart();
     // Whether we run in a unit, and the host is shutting down. Likewise.
     [[nodiscard]] static bool is_shutdown();
+    // Whether we run in a unit, and systemd says that the host is not shutting down. Likewise.
+    [[nodiscard]] static bool host_stays_up();
     // Whether our unit is always started again after it exits with this code. Likewise.
     [[nodiscard]] static bool restarts_after(int exit_code);
 

@@ -63,5 +63,9 @@ TEST_F(ServiceManagerTest, without_a_bus_a_stop_is_no_restart) {
     EXPECT_FALSE(ServiceManager::is_restart());
 }
 
+TEST_F(ServiceManagerTest, without_a_bus_a_stop_may_be_a_shutdown) {
+    EXPECT_FALSE(ServiceManager::host_stays_up());
+}
+
 }  // namespace
 }  // namespace agent::host
