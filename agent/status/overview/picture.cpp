@@ -17,35 +17,8 @@
 namespace agent::overview {
 namespace {
 
-Line line_of(const std::string& name, const ServiceSum& sum) {
-    const auto& worst = sum.worst;
-    return {.subject = Subject::service,
-            .name = name,
-            .level = sum.level,
-            .serving = sum.serving,
-            .all = sum.all,
-            .expected = sum.expected,
-            .instance = worst.instance,
-            .host = worst.host,
-            .why = worst.why,
-            .since_ms = worst.since_ms,
-            .until_ms = worst.until_ms,
-            .next = "roster services " + shell_argument(name),
-            .is_under_way = sum.is_under_way,
-            .has_failed_start = sum.has_failed_start};
-}
-
-Line line_of(const std::string& host, const std::string& condition, std::int64_t since_ms) {
-    return {.subject = Subject::host,
-            .name = host,
-            .host = host,
-            .why = condition,
-            .since_ms = since_ms,
-            .next = "roster members " + shell_word(host)};
-}
-
 Line line_of(const catalog::NodeView& host, const std::string& condition) {
-    return line_of(host.record.name, condition, host.modified_ms);
+    return host_line(host.record.name, condition, host.modified_ms);
 }
 
 std::vector<Line>& list_for(const Problem& problem, Overview& in) {
@@ -84,7 +57,7 @@ Line line_of(const bulletins::Namesake& other) {
                                      : "the agent at " + other.address +
                                            " has the same name, and registers nothing";
     auto line =
-        line_of(other.node, what + ": 'roster status' there says what to do", other.since_ms);
+        host_line(other.node, what + ": 'roster status' there says what to do", other.since_ms);
     line.problem = other.is_clone ? "host_cloned" : name_is_taken;
     line.about = other.address;
     line.next = "roster members";
@@ -127,13 +100,34 @@ std::size_t keep_first(std::vector<Line>& lines, std::size_t lines_max) {
     return more;
 }
 
-void take_excuse(Line& line, Excuse excuse) {
-    line.why = std::move(excuse.why);
-    line.until_ms = excuse.end_ms();
-    line.is_under_way = true;
+}  // namespace
+
+Line service_line(const std::string& name, const ServiceSum& sum) {
+    const auto& worst = sum.worst;
+    return {.subject = Subject::service,
+            .name = name,
+            .level = sum.level,
+            .serving = sum.serving,
+            .all = sum.all,
+            .expected = sum.expected,
+            .instance = worst.instance,
+            .host = worst.host,
+            .why = worst.why,
+            .since_ms = worst.since_ms,
+            .until_ms = worst.until_ms,
+            .next = "roster services " + shell_argument(name),
+            .is_under_way = sum.is_under_way,
+            .has_failed_start = sum.has_failed_start};
 }
 
-}  // namespace
+Line host_line(const std::string& host, const std::string& condition, std::int64_t since_ms) {
+    return {.subject = Subject::host,
+            .name = host,
+            .host = host,
+            .why = condition,
+            .since_ms = since_ms,
+            .next = "roster members " + shell_word(host)};
+}
 
 Problems filter_problems(Problems problems, const Reader& reader) {
     std::erase_if(problems, [&](const Problem& problem) {
@@ -267,7 +261,7 @@ void Picture::add_services(const Reader& reader, Overview& to) const {
         if (!sees(reader.sees_service, name)) continue;
         const auto& service = services_.find(name)->second;
         const auto& sum = service.sum;
-        auto line = line_of(service.view->name, sum);
+        auto line = service_line(service.view->name, sum);
         if (!sees(reader.sees_host, line.host)) line.host.clear();
         if (sum.level == Level::off) {
             ++to.off;
@@ -307,7 +301,7 @@ void Picture::add_given_up(const Reader& reader, Overview& to) {
         if (record.number() || record.is_missed() || sites_.judges(name) ||
             !sees(reader.sees_service, name))
             continue;
-        auto line = line_of(name, ServiceSum{.level = Level::down, .expected = 1});
+        auto line = service_line(name, ServiceSum{.level = Level::down, .expected = 1});
         line.why = "its host was lost, and this host no longer holds its instance";
         line.since_ms = loss.since_ms;
         if (sees(reader.sees_host, loss.host)) line.host = loss.host;
@@ -415,7 +409,7 @@ void Picture::add_problems(const Reader& reader,
     for (const auto& problem : filter_problems(problems, reader)) {
         if (problem.name == is_not_reached) continue;                     // See add_unreached().
         if (problem.text.starts_with(checks::role_is_missing)) continue;  // See add_roles().
-        auto line = line_of(host, problem.text, problem.since_ms);
+        auto line = host_line(host, problem.text, problem.since_ms);
         if (problem.name == gate::waits_at_gate) line.level = Level::off;
         line.problem = problem.name;
         line.about = problem.about;
@@ -442,7 +436,7 @@ void Picture::add_nameless(const Reader& reader, Overview& to) const {
     for (const auto& name : nameless_) {
         if (!sees(reader.sees_service, name)) continue;
         const auto& sum = services_.find(name)->second.sum;
-        auto line = line_of(name, ServiceSum());
+        auto line = service_line(name, ServiceSum());
         line.level = Level::trouble;
         line.serving = sum.serving;
         line.all = sum.all;
@@ -487,143 +481,6 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
         line.next = "roster servers";  // Its agent gets no questions.
         to.wrong.push_back(std::move(line));
     }
-}
-
-Picture::GoneServices Picture::find_gone() const {
-    GoneServices all;
-    for (const auto& host : bulletins_.hosts.absent) {
-        const auto excuse = find_excuse(host, now_ms_);
-        if (!excuse || hosts_.contains(host.node) || planned_.find_host(host.node) != nullptr)
-            continue;
-        for (const auto& service : host.services) {
-            auto& gone = all[fold_case(service)];
-            gone = {0, gone.with_host + 1, *excuse, host.node};
-        }
-    }
-    const auto is_registered = [this](const std::string& host, const gate::Instance& instance) {
-        const auto service = services_.find(instance.service);
-        if (service == services_.end()) return false;
-        const auto& instances = service->second.view->instances;
-        if (!instances.with_id(host, instance.id).empty()) return true;
-        return std::ranges::any_of(instances.held(), [&](const auto& one) {
-            return one.record.node() == host && one.record.id() == instance.id;
-        });
-    };
-    for (const auto& held : planned_.hosts) {
-        for (const auto& permit : held->permits) {
-            for (const auto& one : permit.instances) {
-                if (planned_.find_instance(held->host, one.service, one.id, now_ms_) != &permit ||
-                    is_registered(held->host, one))
-                    continue;
-                auto& gone = all[fold_case(one.service)];
-                gone = {gone.with_permit + 1, gone.with_host, excuse_of(permit), held->host};
-            }
-        }
-    }
-    return all;
-}
-
-// Returns whether all that the service lacks is out on purpose. If so, the line says why.
-bool Picture::excuse_service(Line& line, const GoneServices& all_gone) const {
-    if (line.problem == is_flapping) return false;
-    const auto service = services_.find(line.name);
-    const auto sum = service == services_.end() ? ServiceSum() : service->second.sum;
-    // A part's problem with a service may only be the result of having no serving instance.
-    if (sum.has_fault || (!line.problem.empty() && sum.serving > 0)) return false;
-    const auto wanted = std::max<std::size_t>(line.expected, 1);
-    if (sum.all >= wanted) {
-        line.why = sum.worst.why;
-        line.until_ms = sum.worst.until_ms;
-        line.is_under_way = sum.is_under_way;
-        return true;
-    }
-    const auto found = all_gone.find(fold_case(line.name));
-    if (found == all_gone.end()) return false;
-    const auto& gone = found->second;
-    // A service is missed if its last host was stopped.
-    if (sum.all + gone.with_permit + (sum.all == 0 ? 0 : gone.with_host) < wanted) return false;
-    take_excuse(line, gone.excuse);
-    line.host = gone.host;
-    return true;
-}
-
-// Moves every line that planned work explains out of `wrong`.
-void Picture::move_planned(const Reader& reader, Overview& to) const {
-    const auto gone = find_gone();
-    for (auto& line : std::exchange(to.wrong, {})) {
-        const bool is_absent = line.subject == Subject::host && line.level == Level::down &&
-                               !hosts_.contains(line.name);
-        const auto* reboot = is_absent ? planned_.find_reboot(line.name, now_ms_) : nullptr;
-        if (reboot != nullptr) {
-            take_excuse(line, excuse_of(*reboot));
-            line.elsewhere.clear();
-        } else if (line.subject != Subject::service || !excuse_service(line, gone)) {
-            to.wrong.push_back(std::move(line));
-            continue;
-        } else if (!line.problem.empty()) {
-            continue;  // The service has a line of its own.
-        } else if (line.level != Level::down) {
-            --(line.level == Level::few ? to.few : to.trouble);
-            ++to.off;
-            line.level = Level::off;
-        }
-        if (!sees(reader.sees_host, line.host)) line.host.clear();
-        to.on_purpose.push_back(std::move(line));
-    }
-}
-
-// A fault of another instance must not hide a drain.
-void Picture::add_drains(const Reader& reader, Overview& to) const {
-    for (const auto& wrong : to.wrong) {
-        if (wrong.subject != Subject::service || !wrong.problem.empty()) continue;
-        const auto service = services_.find(wrong.name);
-        if (service == services_.end() || !service->second.sum.drained) continue;
-        auto sum = service->second.sum;
-        sum.worst = *sum.drained;
-        sum.level = Level::off;
-        sum.is_under_way = false;
-        if (!sees(reader.sees_host, sum.worst.host)) sum.worst.host.clear();
-        to.on_purpose.push_back(line_of(wrong.name, sum));
-    }
-}
-
-// Adds the planned work that has no line yet: it takes nothing out, or a service is gone for it.
-void Picture::add_permits(const Reader& reader, Overview& to) const {
-    if (planned_.hosts.empty()) return;
-    std::set<std::pair<Subject, std::string>> shown;
-    for (const auto& line : to.on_purpose) shown.emplace(line.subject, fold_case(line.name));
-    for (const auto& line : to.wrong)
-        if (line.subject == Subject::service) shown.emplace(line.subject, fold_case(line.name));
-    for (const auto& held : planned_.hosts) {
-        for (const auto& permit : held->permits) {
-            for (auto& line : lines_of(held->host, permit)) {
-                const auto& may =
-                    line.subject == Subject::host ? reader.sees_host : reader.sees_service;
-                if (!sees(may, line.name) ||
-                    !shown.emplace(line.subject, fold_case(line.name)).second)
-                    continue;
-                line.host = sees(reader.sees_host, held->host) ? held->host : "";
-                take_excuse(line, excuse_of(permit));
-                to.on_purpose.push_back(std::move(line));
-            }
-        }
-    }
-}
-
-std::vector<Line> Picture::lines_of(const std::string& host, const gate::Permit& permit) const {
-    std::vector<Line> lines;
-    if (!is_planned(permit, now_ms_)) return lines;
-    if (permit.is_whole_host) lines.emplace_back(line_of(host, "", 0)).level = Level::off;
-    for (const auto& one : permit.instances) {
-        const auto service = services_.find(one.service);
-        const bool is_gone = service == services_.end();
-        if (!one.served || (permit.is_whole_host && !is_gone)) continue;
-        auto& line =
-            lines.emplace_back(line_of(one.service, is_gone ? ServiceSum() : service->second.sum));
-        line.level = is_gone ? Level::down : Level::off;
-        line.instance = one.id;
-    }
-    return lines;
 }
 
 // The master knows the cause better than the check that failed.
@@ -722,7 +579,7 @@ std::optional<Line> Picture::find(const std::string& service, const Reader& read
     sum_up_changed();
     const auto found = services_.find(service);
     if (found == services_.end()) return std::nullopt;
-    auto line = line_of(found->second.view->name, found->second.sum);
+    auto line = service_line(found->second.view->name, found->second.sum);
     if (!sees(reader.sees_host, line.host)) line.host.clear();
     auto others = find_unreached(service, reader);
     if (const auto role = roles_.all().find(service); role != roles_.all().end())

@@ -37,6 +37,9 @@ Problems filter_problems(Problems problems, const Reader& reader);
 // The worst check that does not pass; null: all do.
 const Check* find_worst(const std::vector<Check>& checks);
 
+Line service_line(const std::string& name, const ServiceSum& sum);
+Line host_line(const std::string& host, const std::string& condition, std::int64_t since_ms);
+
 class Picture {
 public:
     static constexpr std::size_t list_max = 200;
