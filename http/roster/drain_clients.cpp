@@ -3,6 +3,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/fields.hpp"
+#include "agent/base/model/service.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
 #include "agent/status/overview/clients.hpp"
 #include "agent/status/overview/questions.hpp"
@@ -116,6 +117,8 @@ coord::Task<boost::json::object> find_drain_clients(
     std::set<agent::overview::InstanceAddress> addresses;
     std::string unlisted;
     for (const auto& instance : instances) {
+        // A drain does not change the core, whose servers stay connected to each other.
+        if (instance.record.service() == agent::servers_service) continue;
         const auto found = agent::overview::addresses_of(instance);
         addresses.insert(found.begin(), found.end());
         if (found.empty() && instance.record.port() != 0)

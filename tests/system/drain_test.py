@@ -152,6 +152,9 @@ class Drain(unittest.TestCase):
         client.close()
         self.assertNotIn("warning", self.roster(0, "drain", "db", "--connections"))
 
+    def test_connections_to_the_core_do_not_hold_up_the_drain_of_a_server(self):
+        self.roster(0, "drain", "--node", "near", "--connections", "--wait", "5s")
+
     @needs.root
     def test_the_command_can_close_connections(self):
         client = self.drain_with_a_connection()
