@@ -64,6 +64,10 @@ coord::Task<std::string> Admissions::answer(std::string request, std::string fro
             refuse_host("too many failed attempts from " + from + ": try again in a minute"));
     }
     auto asked = decode_join_request(request);
+    // During an outage all hosts ask. If they waited, all would be renewed when the core is back.
+    const bool is_of_member = asked.value && !asked.value->saved_authority.empty();
+    if (is_of_member && tree_.client.state() != coord::SessionState::connected)
+        co_return encode(defer_host(no_answer));
     auto answer = refuse_host("the request is malformed: " + asked.error);
     if (asked.value) answer = co_await judge(*asked.value, from);
     if (asked.value && !answer.refusal.empty() && !answer.waits)

@@ -216,6 +216,7 @@ coord::Task<JoinAnswer> CertificateKeeper::ask_servers() {
         }
         if (answer.is_foreign) ++foreign;
         if (!best.is_unlisted) best = std::move(answer);
+        if (!is_still_lost() && !needs_certificate()) break;  // The connection is back.
     }
     // No server of a new authority can prove anything to a host that has only the former one.
     if (!best.is_unlisted && 2 * foreign > servers.size()) {

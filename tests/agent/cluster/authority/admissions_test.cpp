@@ -209,6 +209,20 @@ TEST_F(AdmissionsTest, failed_attempts_are_limited) {
     EXPECT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
 }
 
+TEST_F(AdmissionsTest, questions_of_members_during_an_outage_neither_wait_nor_count_as_failures) {
+    ASSERT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
+    JoinRequest request{{}, "web-1", make_request(key)};
+    request.saved_authority = key_of(credentials.authority.certificate);
+    core.stop();
+    ASSERT_TRUE(
+        coord::run_until(io, [this] { return client.state() != coord::SessionState::connected; }));
+
+    for (std::size_t i = 0; i <= attempts_per_minute; ++i) {
+        const auto answer = coord::run_task(io, admissions.answer(encode(request), "127.0.0.1"));
+        ASSERT_TRUE(decode_join_answer(answer).value.value().waits);
+    }
+}
+
 TEST_F(AdmissionsTest, of_two_servers_that_renew_a_certificate_at_once_one_is_refused) {
     ASSERT_THAT(join(invite(), "web-1", key).refusal, IsEmpty());
     const auto request = encode(JoinRequest{{}, "web-1", make_request(key)});
