@@ -204,7 +204,8 @@ coord::Task<void> Drains::State::readmit() {
 // ---- changes that were made without the ensemble
 
 coord::Task<void> Drains::State::amend(coord::Loop::Run run) {
-    if (!pending || !is_told) co_return;
+    // Without the claim, the list may be that of another host of this name.
+    if (!pending || !is_told || !client.claim().is_held()) co_return;
     if (client.state() != coord::SessionState::connected)
         co_return amending.wake_after(retry_pause);
     const auto self = shared_from_this();
@@ -315,7 +316,12 @@ Drains::Drains(coord::Client& client,
 
 Drains::~Drains() { stop(); }
 
-void Drains::start() { state_->cache.start(); }
+void Drains::start() {
+    state_->client.claim().on_held([weak = state_->weak_from_this()] {
+        if (const auto state = weak.lock()) state->amending.wake();
+    });
+    state_->cache.start();
+}
 
 void Drains::stop() {
     state_->stopped = true;

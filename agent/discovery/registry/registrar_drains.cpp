@@ -33,7 +33,7 @@ coord::Task<Verdict> Registrar::State::drain_here(std::string id, std::optional<
     const auto what = std::string(drain ? "the drain of " : "the end of the drain of ") +
                       (id.empty() ? "the host" : "service \"" + id + "\"");
     bool is_written = false;
-    if (has_core() && !drains.pending()) {
+    if (has_core() && client.claim().is_held() && !drains.pending()) {
         const DrainTarget target{options.node.name, id};
         auto refused = co_await drains.set(target, drain);
         if (refused && has_core()) co_return co_await commit(std::move(refused), "", what);

@@ -232,6 +232,22 @@ TEST_F(RegistrarRestartTest, leaves_an_agent_alone_that_has_the_same_name_and_sa
     EXPECT_EQ(first.read("/services/web/web-1@host1").value().stat.ephemeral_owner, owner);
 }
 
+TEST_F(RegistrarRestartTest, does_not_drain_an_agent_that_has_the_same_name) {
+    RunningAgent first(io, settings());
+    first.start();
+    ASSERT_TRUE(first.await_settled());
+    AgentSettings other = settings();
+    other.data_dir.clear();
+    other.patience = std::chrono::milliseconds(500);
+    RunningAgent second(io, other);
+    second.start();
+    const DrainTarget host;
+
+    EXPECT_TRUE(run_task(io, second.registrar().drain(host, Drain{"before it knows"})));
+
+    EXPECT_FALSE(first.read(drained_path("host1")));
+}
+
 TEST_F(RegistrarRestartTest, registers_by_itself_once_the_session_of_its_forgotten_life_has_ended) {
     auto before = settings();
     before.session_timeout = std::chrono::milliseconds(400);
