@@ -135,7 +135,8 @@ close_open(const Console& console, const OpenConnectionsPlan& plan, const OpenCo
     if (open.addresses.empty() || !is_agent_here(plan.http_addr))
         return "run it as root on " + printable(open.node);
     const auto closed = close_accepted(open.addresses);
-    if (!closed) return closed.error().message() + ": run it as root";
+    if (closed.error() == boost::system::errc::operation_not_permitted) return "run it as root";
+    if (!closed) return closed.error().message();
     if (closed.value() > 0)
         console.err << "roster drain: warning: closed "
                     << count_connections_in_words(static_cast<std::int64_t>(closed.value()))
