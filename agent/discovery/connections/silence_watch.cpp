@@ -18,6 +18,7 @@ namespace {
 constexpr std::chrono::milliseconds timeouts_read_every{100};
 constexpr std::size_t instances_per_step = 10'000;
 constexpr std::size_t guessed_addresses_max = 8;  // in one step
+constexpr std::size_t guessed_ports_max = 64;  // An address with more is not worth so many tests.
 constexpr int pause_per_listing_time = 40;
 constexpr std::chrono::seconds listing_credit_max{10};  // a quiet time pays for lists after it
 // With 5 % of the packets lost in each direction, all of three fail once in 1,000 tests.
@@ -164,7 +165,7 @@ coord::Task<void> SilenceWatch::find_port(coord::Loop::Run run,
         for (std::uint16_t port = 0; ports >> port;) used.emplace(address, port);
         run_tests(run, silence_.suspect(used, false, std::chrono::steady_clock::now()));
     }
-    if (decides_answers_)
+    if (decides_answers_ && candidates.size() <= guessed_ports_max)
         run_tests(run, silence_.suspect(candidates, true, std::chrono::steady_clock::now()));
 }
 
