@@ -46,7 +46,7 @@ TEST_F(VirtualAnswersTest, the_name_has_one_address_and_nothing_else) {
         EXPECT_EQ(reply.rcode, support::number(Rcode::no_error));
         EXPECT_TRUE(reply.answers.empty());
     }
-    EXPECT_EQ(ask("a.web.virtual").rcode, support::number(Rcode::name_error));
+    EXPECT_EQ(ask("a.b.web.virtual").rcode, support::number(Rcode::name_error));
 }
 
 TEST_F(VirtualAnswersTest, a_query_for_a_missing_name_waits) {

@@ -225,8 +225,8 @@ TEST_F(RegistrarRestartTest, leaves_an_agent_alone_that_has_the_same_name_and_sa
     ASSERT_TRUE(verdict);
     EXPECT_EQ(
         verdict->message,
-        "service \"web-1\" is accepted, but not written: the agent at 10.0.0.1 has the same node "
-        "name; rename or stop one of them");
+        "service \"web-1\" is accepted, but not written: the agent at 10.0.0.1 has this host's "
+        "name: rename or stop one of them");
     const auto owner = first.client().session().id;
     EXPECT_EQ(first.read(node_path("host1")).value().stat.ephemeral_owner, owner);
     EXPECT_EQ(first.read("/services/web/web-1@host1").value().stat.ephemeral_owner, owner);
