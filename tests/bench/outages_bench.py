@@ -4,7 +4,8 @@
 usage: tests/bench/outages_bench.py [--seeds 20] [--minutes 60] [--first-seed 1] [--steps STEP,…] [--logs FOLDER] [BINARY]
 
 Each seed gets five new hosts with a real systemd, and its share of the time. The seed decides the order of faults and planned work, and
-where they happen. --logs saves the hosts' journals of each seed with a violation. Needs root and nginx. Several runs can share a machine.
+where they happen. Each seed begins with other steps, so that a few short ones play all. --logs saves the hosts' journals of each seed with a
+violation. Needs root, nginx, dig and cc. Several runs can share a machine.
 """
 
 import argparse
@@ -31,15 +32,21 @@ from outage_hosts import running_site  # noqa: E402
 from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, NO_ALERT  # noqa: E402
 from outage_script import FAULTS, STUCK, WORK, Script  # noqa: E402
 
+STRIDE = 10  # So many seeds in a row begin with all steps between them.
+PLAYED = collections.Counter[str]()
+
 
 def run(seed: int, deadline: float, counts: collections.Counter[str]) -> None:
     with running_site() as site:
-        script, kinds, has_violation = Script(site, seed), [], False
+        script, has_violation, steps = Script(site, seed), False, OPTIONS.steps or FAULTS + WORK
+        first = [kind for place, kind in enumerate(steps) if place % STRIDE == seed % STRIDE]
+        kinds = script.shuffled([kind for kind in steps if kind not in first]) + script.shuffled(first)
         while True:
-            kinds = kinds or script.shuffled(OPTIONS.steps or FAULTS + WORK)
+            kinds = kinds or script.shuffled(steps)
+            PLAYED[kinds[-1]] += 1
             step, violations = script.play(kinds.pop())
             alerts = sum(alert.finding["state"] == "found" for alert in step.history.alerts)
-            counts.update(faults=step.fault is not None, work=step.work is not None, requests=len(step.history.requests), alerts=alerts)
+            counts.update(faults=bool(step.faults), work=step.work is not None, requests=len(step.history.requests), alerts=alerts)
             took = time.monotonic() - step.history.begun
             print(f"{time.strftime('%T', time.localtime(time.time() - took))} seed {seed}: {step.name}: {took:.0f} s, "
                   f"{sum(bool(request.error) for request in step.history.requests)} requests failed, {alerts} alerts", flush=True)
@@ -67,6 +74,7 @@ def main() -> None:
                        "outages that were green": GREEN_OUTAGE, "false alarms": FALSE_ALARM, "requests lost in planned work": LOST_REQUEST,
                        "requests beyond the stated time": LONG_OUTAGE, "missing alerts": NO_ALERT, "steps that did not end well": STUCK}.items():
         print(f"{label:<32}{counts[key]:>8}")
+    print("steps that were not played:", ", ".join(kind for kind in OPTIONS.steps or FAULTS + WORK if not PLAYED[kind]) or "none")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ Needs root, and private_host.enter() must have been called.
 
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import socket
@@ -25,6 +26,7 @@ from roster import PATIENCE, wait_until
 from ten_hosts import on_each
 
 CONNECTIONS = "[connections]\nvirtual = true\nclose_dead = true\n"
+CHECK_TIMEOUT = 2  # seconds
 PORTS = {"web": 8080, "cache": 6379}
 OWN_FILE_SYSTEMS = """
 umount --lazy /sys
@@ -126,6 +128,14 @@ class Instance:
                     assert redis.recv(100) == b"+OK\r\n"
             host.roster("register", "--name", service, "--port", str(port), "--address", self.address)
 
+    def add_checks(self, checks: dict[str, dict[str, object]]) -> None:
+        """Registers each service again, with a check that has the times of the manual's recipe."""
+        for service, port in self.ports.items():
+            file = self.host.directory / "service.json"
+            file.write_text(json.dumps({"Name": service, "Address": self.address, "Port": port,
+                                        "Check": {"Interval": "1s", "Timeout": f"{CHECK_TIMEOUT}s", "Status": "passing", **checks[service]}}))
+            self.host.roster("register", str(file))
+
     def kill(self) -> None:
         for program in self.programs:
             program.kill()
@@ -140,6 +150,8 @@ class Site:
 
     def form_cluster(self, config: str) -> None:
         self.client.configure(config)
+        for host in self.others:
+            host.configure("[checks]\nenable_script_checks = true\n")
         hosts = [self.client, *self.others]
         on_each(hosts, lambda host: host.start())
         on_each(hosts[:-1], lambda host: host.roster("join", self.core.invite()))
@@ -175,6 +187,10 @@ class Site:
             yield
         finally:
             host.machine.rule("delete table inet unplugged")
+        self.wait_for_core(host)
+
+    @staticmethod
+    def wait_for_core(host: Host) -> None:
         wait_until(f"{host.name} reaches the core", lambda: host.roster("kv", "put", "plugged", "in", fails=None).returncode == 0, 30, every=0.25)
 
     def logs(self) -> str:

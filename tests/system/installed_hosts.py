@@ -21,11 +21,12 @@ class InstalledHost(Operator, SystemdHost):
         self.number, self.name, self.address = number, f"host{number}", f"{machines.NETWORK}.{number}"
         settle(self, share)
 
-    def plug_in(self):
+    def plug_in(self, name=""):
+        """`name` is the name that the host takes for its own, if not `self.name`."""
         port = f"port{self.number}"
         machines.run("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", str(self.pid))
         machines.run("ip", "link", "set", port, "master", "switch", "up")
-        self.run("sh", "-ec", f"""hostname {self.name}
+        self.run("sh", "-ec", f"""hostname {name or self.name}
             ip addr add {self.address}/24 dev eth0
             ip link set eth0 up
             ip route add default via {machines.NETWORK}.254
@@ -37,8 +38,8 @@ class InstalledHost(Operator, SystemdHost):
 
 
 @contextlib.contextmanager
-def installed_hosts(count, lasting=False):
-    """A host. Needs root, and machines.enter() must have been called."""
+def installed_hosts(count, lasting=()):
+    """The hosts with the numbers in `lasting` can boot again. Needs root, and machines.enter() must have been called."""
     share = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-"))
     share.chmod(0o755)
     with contextlib.ExitStack() as stack:
@@ -48,7 +49,7 @@ def installed_hosts(count, lasting=False):
         stack.callback(switch.remove)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             hosts = []
-            for booting in [pool.submit(InstalledHost, number, share, lasting) for number in range(1, count + 1)]:
+            for booting in [pool.submit(InstalledHost, number, share, number in lasting) for number in range(1, count + 1)]:
                 hosts.append(booting.result())
                 stack.callback(hosts[-1].close)
         for host in hosts:

@@ -1,31 +1,33 @@
-"""Five hosts with a real systemd and five services. Clients on two hosts use them all the time, by DNS and through nginx.
+"""Five hosts with a real systemd and seven services. Clients on two hosts use them all the time: by DNS, through nginx and by virtual addresses.
 
     host1   server, clients
-    host2   server            web  shop  db
-    host3   server            web  api
+    host2   server            web       shop  db  store
+    host3   server            web  api            store  mq
     host4           clients   web
-    host5                          api  shop  billing
+    host5                          api  shop             mq  billing
 
-Clients and observers are threads of this process that have entered a host's network. They record all that they see.
+`store` has a primary. `mq` has a named port and UDP. Both have clients with pools. Only host4 can reboot.
+The clients are in outage_clients.py. Observers are threads of this process that have entered a host's network. All that they see is recorded.
 """
 
 import contextlib
 import ctypes
-import itertools
 import json
 import os
 import pathlib
 import select
+import shutil
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 import machines
+import outage_clients
 from installed_hosts import InstalledHost, form_cluster, installed_hosts
 from isolation import CLONE_NEWNET
-from outage_judge import NO_ADDRESS, Alert, Request, Status
+from outage_judge import Alert, Request, Status
 from roster import PATIENCE, wait_until
 from ten_hosts import on_each
 
@@ -33,6 +35,8 @@ ROSTER = InstalledHost.binary
 TIMEOUT = 2 * PATIENCE  # of a request, and of a check
 PAUSE = 0.25  # between two requests of a client
 CLIENTS = (1, 4)
+LASTING = 4  # Its root is on the machine's disk, so nothing may fill it.
+ADMIN_PORT = 9087  # the named port of mq
 
 
 class Service(NamedTuple):
@@ -51,6 +55,10 @@ unit = "{{name}}.service"
 port = {{port}}
 check = [{{{{ http = "http://127.0.0.1:{{port}}/", interval = "1s", timeout = "{TIMEOUT:g}s" }}}}]
 """
+STORE = FILE.replace("}}]", f'''}}}},
+         {{{{ http = "http://127.0.0.1:{{port}}/primary", interval = "1s", timeout = "{TIMEOUT:g}s", tag = "primary" }}}}]''')
+NAMED_PORTS = f'ports = [{{{{ name = "main", port = {{port}}, default = true }}}}, {{{{ name = "admin", port = {ADMIN_PORT} }}}}]\n'
+MQ = FILE.replace("port = {port}\n", NAMED_PORTS) + 'meta = {{ dns-none-healthy = "all" }}\n'
 SERVICES = {
     "web": Service(8081, (2, 3, 4), START + DRAIN, FILE),
     "api": Service(8082, (3, 5), START + DRAIN + AGAIN + "[X-Roster]\nPort={port}\nCheck=http://127.0.0.1:{port}/\n"),
@@ -58,28 +66,56 @@ SERVICES = {
                                                      "--env COLOR=shop/color -- ") + "KillMode=mixed\n"),
     "db": Service(8084, (2,), START + DRAIN + AGAIN, FILE),
     "billing": Service(8085, (5,), START + DRAIN + "[X-Roster]\nPort={port}\n"),
+    "store": Service(8086, (2, 3), START + DRAIN, STORE),
+    "mq": Service(8087, (3, 5), START + DRAIN, MQ),
 }
 BALANCED = ("web", "api", "shop", "db")
-SEVERAL = ("web", "api", "shop")  # They have several instances, so planned work must cost them no request.
+SEVERAL = ("web", "api", "shop", "mq")  # They have several instances, so planned work must cost them no request.
 YOUNG = ("billing",)  # Nothing expects it, so a notice is enough.
+# The arguments of each Client in outage_clients.py.
+USES = [(kind, "primary.store" if name == "store" else name, SERVICES[name].port, name)
+        for kind, names in {"dns": SERVICES, "balancer": BALANCED, "virtual": ("web", "api", "db", "store"), "pool": ("store", "mq"), "udp": ("mq",)}.items()
+        for name in names] + [("virtual", "mq", ADMIN_PORT, "admin")]
 
-# Like most programs, it does not listen at once, and SIGTERM ends it at once. Files in /run make it misbehave.
-SERVE = """
-import os, socket, sys, time
-name, port = sys.argv[1:]
-with open(f"/run/{name}.pid", "w") as file:
+# Like most programs, it does not listen at once, and SIGTERM ends it at once. Files in /run make it misbehave. /host/primary names a host.
+SERVE = f"""
+import contextlib, os, socket, sys, threading, time
+name, port = sys.argv[1], int(sys.argv[2])
+
+def has(mode):
+    return os.path.exists(f"/run/{{name}}.{{mode}}")
+
+def answer(client, body):
+    with client, contextlib.suppress(OSError):
+        while request := client.recv(4096):
+            with open("/host/primary") as file:
+                fails = has("ill") or (b" /primary " in request and file.read() != socket.gethostname())
+            keeps = b"Pool:" in request and not has("closing")
+            client.sendall(f"HTTP/1.0 {{503 if fails else 200}} -\\r\\nConnection: {{'keep-alive' if keeps else 'close'}}\\r\\n"
+                           f"Content-Length: {{len(body)}}\\r\\n\\r\\n{{body}}".encode())
+            if not keeps:
+                return
+
+def serve(server, body):
+    while True:
+        threading.Thread(target=answer, args=[server.accept()[0], body]).start()
+
+def serve_udp(server):
+    while True:
+        server.sendto(name.encode(), server.recvfrom(100)[1])
+
+with open(f"/run/{{name}}.pid", "w") as file:
     print(os.getpid(), file=file)
 time.sleep(0.5)
-if os.path.exists(f"/run/{name}.broken"):
+if has("broken") or os.environ.get("COLOR") == "bad":
     sys.exit(3)
-server = socket.create_server(("127.0.0.1" if os.path.exists(f"/run/{name}.loopback") else "", int(port)))
-while True:
-    with server.accept()[0] as client:
-        try:
-            if client.recv(4096):
-                client.sendall(f"HTTP/1.0 200 OK\\r\\nContent-Length: {len(name)}\\r\\n\\r\\n{name}".encode())
-        except OSError:
-            pass
+if name == "mq":
+    udp = socket.socket(type=socket.SOCK_DGRAM)
+    udp.bind(("", port))
+    threading.Thread(target=serve_udp, args=[udp]).start()
+    if not has("plain"):
+        threading.Thread(target=serve, args=[socket.create_server(("", {ADMIN_PORT})), "admin"]).start()
+serve(socket.create_server(("127.0.0.1" if has("loopback") else "", port)), name)
 """
 CONFIG = """
 [alerts]
@@ -108,7 +144,10 @@ reload = ["/usr/bin/systemctl", "restart", "web"]
 timeout = "1m"
 as_root = true
 """
-SINK = f"""
+FOR_CLIENTS = f"""
+[connections]
+close_hung = "3s"
+
 [[sink]]
 name = "nginx"
 kind = "template"
@@ -134,66 +173,12 @@ http {
 """ % (TIMEOUT, TIMEOUT)
 
 
-def get(address: str, port: int, path: str = "/", name: str = "localhost", timeout: float = TIMEOUT) -> tuple[str, bytes]:
-    """Returns the status code and the body."""
-    with socket.socket() as connection:
-        connection.settimeout(timeout)
-        connection.connect((address, port))
-        connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {name}\r\n\r\n".encode())
-        head, _, body = b"".join(iter(lambda: connection.recv(65536), b"")).partition(b"\r\n\r\n")
-    return head[9:12].decode(), body
-
-
-def look_up(service: str) -> tuple[list[str], int]:
-    """Returns the addresses in the local agent's answer, and their TTL."""
-    labels = f"{service}.service.roster.internal.".split(".")
-    query = b"\0\1\0\0\0\1\0\0\0\0\0\0" + b"".join(bytes([len(label)]) + label.encode() for label in labels) + b"\0\1\0\1"
-    with socket.socket(type=socket.SOCK_DGRAM) as resolver:
-        resolver.settimeout(TIMEOUT)
-        resolver.connect(("127.0.0.1", 8600))
-        resolver.send(query)
-        answer = resolver.recv(4096)
-    records = [answer[len(query) + 16 * place:] for place in range(answer[7])]  # Their names are pointers of two octets.
-    return sorted(socket.inet_ntoa(record[12:16]) for record in records), int.from_bytes(records[0][6:10]) if records else 0
-
-
-class Client:
-    """Uses one service in one way. It keeps an answer for its TTL, takes the addresses in turn, and never tries a request again."""
-
-    def __init__(self, host: str, way: str, service: str) -> None:
-        self.host, self.way, self.service = host, way, service
-        self.addresses: list[str] = []
-        self.expires, self.turns = 0.0, itertools.count()
-
-    def request(self) -> Request:
-        begun = time.monotonic()
-        error = self.use()
-        return Request(begun, time.monotonic(), self.host, self.way, self.service, error)
-
-    def use(self) -> str:
-        asked = "nginx" if self.way == "balancer" else "lookup"
-        try:
-            if self.way == "balancer":
-                code, body = get("127.0.0.1", 80, name=self.service)
-            else:
-                if (now := time.monotonic()) >= self.expires:
-                    self.addresses, ttl = look_up(self.service)
-                    self.expires = now + ttl
-                if not self.addresses:
-                    return NO_ADDRESS
-                asked = self.addresses[next(self.turns) % len(self.addresses)]
-                code, body = get(asked, SERVICES[self.service].port)
-        except OSError as error:
-            return f"{asked}: {error.strerror or error}"
-        return "" if (code, body.decode()) == ("200", self.service) else f"{asked}: {code or 'empty response'}"
-
-
 def ask_status(host: str) -> Status:
     """Without an index, as `roster status` asks, the agent first examines its host. That costs time, so it only confirms a lost core."""
     overview = None
     with contextlib.suppress(OSError):
         for query in ("?index=1&wait=1ms", ""):
-            code, body = get("127.0.0.1", 8500, f"/v1/roster/overview{query}", timeout=TIMEOUT + 5)
+            code, body = outage_clients.get("127.0.0.1", 8500, f"/v1/roster/overview{query}", TIMEOUT + 5)
             answer = json.loads(body) if code == "200" else None
             if answer is None or answer["Core"]["Reachable"]:
                 break
@@ -213,49 +198,98 @@ class Site:
 
     def prepare(self) -> None:
         (self.share / "serve").write_text(SERVE)
+        shutil.copy(outage_clients.__file__, self.share)
+        self.promote(self.hosts[SERVICES["store"].hosts[0]].name)
         os.mkfifo(self.share / "alerts")
-        (self.share / "alerts").chmod(0o666)
+        reports = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        reports.bind(str(self.share / "requests"))
+        for name in "alerts", "requests":
+            (self.share / name).chmod(0o666)
         self.spawn(self.read_alerts, os.open(self.share / "alerts", os.O_RDWR))
+        self.spawn(self.read_requests, reports)
         self.hosts[1].roster("kv", "put", "shop/color", "blue")
         on_each(self.hosts.values(), self.prepare_host)
-        for number in self.hosts:
-            self.repeat(number, lambda name=self.hosts[number].name: ask_status(name), self.statuses)
-        for number in CLIENTS:
-            for way, services in {"dns": SERVICES, "balancer": BALANCED}.items():
-                for service in services:
-                    self.repeat(number, Client(self.hosts[number].name, way, service).request, self.requests)
+        on_each([self.hosts[number] for number in CLIENTS], self.prepare_clients)
+        for host in self.hosts.values():
+            self.spawn(self.observe, host)
+
+    def promote(self, primary: str) -> None:
+        """Makes the instance of `store` on the host of that name the primary, and no other."""
+        (self.share / "primary.new").write_text(primary)
+        (self.share / "primary.new").replace(self.share / "primary")
+
+    @staticmethod
+    def units_of(host: InstalledHost) -> list[str]:
+        return [name for name, service in SERVICES.items() if host.number in service.hosts]
+
+    @staticmethod
+    def install(host: InstalledHost, names: Iterable[str]) -> None:
+        for name in names:
+            port, _, unit, file = SERVICES[name]
+            host.write(f"/etc/systemd/system/{name}.service",
+                       "[Unit]\nStartLimitIntervalSec=0\nAfter=roster.service\n[Service]\n" + unit.format(name=name, port=port))
+            if file:
+                host.write(f"/etc/roster/services.d/{name}.toml", file.format(name=name, port=port))
 
     def prepare_host(self, host: InstalledHost) -> None:
-        units = [name for name, service in SERVICES.items() if host.number in service.hosts]
+        units = self.units_of(host)
+        self.install(host, units)
         files = {"/etc/systemd/system/roster.service.d/killed.conf": "[Service]\nRestartPreventExitStatus=SIGKILL\n",
-                 "/etc/roster/roster.d/site.toml": CONFIG + (FILES if "web" in units else "") + (SINK if host.number in CLIENTS else "")}
-        for name in units:
-            port, _, unit, file = SERVICES[name]
-            files[f"/etc/systemd/system/{name}.service"] = "[Unit]\nStartLimitIntervalSec=0\n[Service]\n" + unit.format(name=name, port=port)
-            if file:
-                files[f"/etc/roster/services.d/{name}.toml"] = file.format(name=name, port=port)
+                 "/etc/roster/roster.d/site.toml": CONFIG + (FILES if "web" in units else "") + (FOR_CLIENTS if host.number in CLIENTS else "")}
         if host.number in CLIENTS:
             units.append("nginx")
-            files |= {"/etc/nginx/nginx.conf": NGINX, "/etc/nginx/upstreams.conf": "",
-                      "/etc/roster/nginx.mustache": (self.share / "usr/local/share/roster/templates/nginx.mustache").read_text()}
+            files |= {"/etc/nginx/nginx.conf": NGINX, "/etc/nginx/upstreams.conf": "", "/etc/resolv.conf": "",
+                      "/etc/roster/nginx.mustache": (self.share / "usr/local/share/roster/templates/nginx.mustache").read_text(),
+                      "/etc/clients.json": json.dumps([host.name, TIMEOUT, PAUSE, USES]),
+                      "/etc/systemd/system/clients.service": "[Service]\nUser=nobody\nExecStart=python3 -IS /host/outage_clients.py /etc/clients.json\n"}
         for path, text in files.items():
             host.write(path, text)
         host.run("sh", "-ec", f"""mkdir -p /etc/web /var/log/nginx /var/lib/nginx
+            systemctl add-wants test.target roster-host.socket
             systemctl daemon-reload
             systemctl start roster-host.socket {" ".join(units)}
             {ROSTER} reload""")
+
+    @staticmethod
+    def prepare_clients(host: InstalledHost) -> None:
+        """The host's root control group, to which the hook is attached, is a group that systemd-host has made for it."""
+        host.roster("resolver", "setup", "--virtual")
+        host.run("systemctl", "start", "clients")
+
+    @contextlib.contextmanager
+    def switched_off(self) -> Iterator[None]:
+        """Shuts the host that can reboot down, and boots it after the block."""
+        host = self.hosts[LASTING]
+        host.run("systemctl", "reboot", check=False)
+        host.unshare.wait(60 * PATIENCE)
+        machines.run("ip", "link", "del", f"port{host.number}")  # Its observer keeps the old network.
+        try:
+            yield
+        finally:
+            host.boot()
+            host.plug_in()
+            host.run("systemctl", "start", *self.units_of(host), "nginx", "clients")
 
     def spawn(self, work: Callable[..., None], *arguments: object) -> None:
         self.threads.append(threading.Thread(target=work, args=arguments, daemon=True))
         self.threads[-1].start()
 
-    def repeat(self, number: int, observe: Callable[[], Any], record: list[Any]) -> None:
-        def work() -> None:
-            with open(f"/proc/{self.hosts[number].pid}/ns/net") as network:
-                assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0
-            while not self.closing.wait(PAUSE):
-                record.append(observe())
-        self.spawn(work)
+    def observe(self, host: InstalledHost) -> None:
+        entered = None
+        while not self.closing.wait(PAUSE):
+            if entered != host.pid:
+                entered = host.pid
+                with open(f"/proc/{entered}/ns/net") as network:
+                    assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0
+            self.statuses.append(ask_status(host.name))
+
+    def read_requests(self, reports: socket.socket) -> None:
+        with reports:
+            while not self.closing.is_set():
+                if select.select([reports], [], [], PAUSE)[0]:
+                    begun, ended, host, kind, name, error = json.loads(reports.recv(4096))
+                    way = "connection" if kind in ("pool", "udp") else kind
+                    self.requests.append(Request(begun, ended, host, way, name.rpartition(".")[2], error, facts=frozenset([f"client:{kind}"])))
 
     def read_alerts(self, descriptor: int) -> None:
         with open(descriptor, "rb", buffering=0) as pipe:
@@ -272,7 +306,7 @@ class Site:
 
     def latest(self, since: float) -> dict[str, dict[str, Any] | None]:
         """Returns the newest overview of each host; None if it has given none since then."""
-        assert all(thread.is_alive() for thread in self.threads), "a client or an observer has died"
+        assert all(thread.is_alive() for thread in self.threads), "an observer has died"
         return {host.name: None for host in self.hosts.values()} | {status.host: status.overview for status in self.statuses[-100:] if status.at >= since}
 
     def is_whole(self) -> bool:
@@ -284,9 +318,9 @@ class Site:
     def is_calm(self, since: float, seconds: float = 1.5) -> bool:
         """Whether all clients were served in the last seconds, and all hosts were green, with nothing out of service."""
         begun = time.monotonic() - seconds
-        requests = [request for request in self.requests[-500:] if request.ended >= begun]
+        requests = [request for request in self.requests[-1000:] if request.ended >= begun]
         overviews = [status.overview for status in self.statuses[-200:] if status.at >= begun] + list(self.latest(begun).values())
-        return (begun >= since and len({request[2:5] for request in requests}) == len(CLIENTS) * (len(SERVICES) + len(BALANCED))
+        return (begun >= since and len({(request[2:5], request.facts) for request in requests}) == len(CLIENTS) * len(USES)
                 and not any(request.error for request in requests)
                 and all(overview and overview["Well"] and not overview["OnPurpose"] for overview in overviews))
 
@@ -294,14 +328,14 @@ class Site:
 @contextlib.contextmanager
 def running_site() -> Iterator[Site]:
     """Needs root, and machines.enter() must have been called."""
-    with installed_hosts(5) as hosts, contextlib.closing(Site(hosts)) as site:
+    with installed_hosts(5, [LASTING]) as hosts, contextlib.closing(Site(hosts)) as site:
         with contextlib.redirect_stdout(None):
             form_cluster(hosts)
         site.prepare()
         try:
             wait_until("all is well", lambda: site.is_calm(0) and site.is_whole(), 90, every=PAUSE)
         except AssertionError as error:
-            raise AssertionError(f"{error}: {[request for request in site.requests[-20:] if request.error]} {site.latest(0)}") from None
+            raise AssertionError(f"{error}: {[request for request in site.requests[-50:] if request.error]} {site.latest(0)}") from None
         # Releases up to 0.3.0 lack this command. The judge then finds what follows from that.
         hosts[0].roster("expect", "web", "3", fails=None if hosts[0].roster("expect", "--help", fails=None).returncode else False)
         yield site

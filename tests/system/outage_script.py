@@ -2,16 +2,19 @@
 
 import contextlib
 import dataclasses
+import pathlib
 import random
+import struct
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any
 
 import machines
 from guarantees import Settings
 from installed_hosts import InstalledHost
-from outage_hosts import CLIENTS, PAUSE, SERVICES, SEVERAL, TIMEOUT, YOUNG, Site
-from outage_judge import Fault, History, Request, Violation, explains, failures, judge
+from outage_hosts import CLIENTS, LASTING, NAMED_PORTS, PAUSE, SERVICES, SEVERAL, TIMEOUT, YOUNG, Site
+from outage_judge import Fault, History, Request, Violation, describe_requests, describe_status, explains, failures, judge
 from roster import PATIENCE
 from ten_hosts import kill, on_each, unplugged
 
@@ -28,28 +31,31 @@ class Step:
 
     name: str
     history: History
-    fault: Fault | None = None
-    delay: float = 0  # until the fault has its effect
+    faults: list[Fault] = dataclasses.field(default_factory=list)  # A request belongs to the last one that has begun.
+    delay: float = 0  # until a fault has its effect
     work: Fault | None = None  # only its times count
     cut_off: frozenset[str] = frozenset()  # hosts without a network or an agent, which cannot know of services
+    in_reach: Sequence[str] | None = None  # the services that keep a living instance, if not the usual ones
+    afterwards: list[Fault] = dataclasses.field(default_factory=list)  # They explain problems, but no failed request.
 
     @property
     def needs(self) -> float:
-        """How long `status` may take to tell of the fault, or of its end."""
-        return self.delay + self.history.settings.time(self.fault.event if self.fault else "planned", "status")
+        """How long `status` may take to tell of a fault, or of its end."""
+        return self.delay + max(self.history.settings.time(event, "status") for event in [fault.event for fault in self.faults] or ["planned"])
 
     def explain(self, request: Request) -> Request:
         """Adds what the script knows of the cause. All services with several instances drain before they stop."""
         request = request._replace(also_told_by=frozenset([request.host] * (request.way == "balancer")), can_alert=len(self.cut_off) < 2,
-                                   sections=("Wrong", *["OnPurpose"] * (self.fault is None), *["Notices"] * (request.service in YOUNG)))
+                                   sections=("Wrong", *["OnPurpose"] * (not self.faults), *["Notices"] * (request.service in YOUNG)))
         if self.work and self.work.begun <= request.begun <= self.work.ended and request.service in SEVERAL:
             return request._replace(event="planned", since=self.work.begun, has_instance=True)
-        if self.fault is None:
+        if not self.faults:
             return request._replace(event="planned")
-        has_instance = request.service in SEVERAL and len(self.cut_off) < 2
-        if request.begun > self.fault.ended:
-            return request._replace(event="returned", since=self.fault.ended, has_instance=has_instance)
-        return request._replace(event=self.fault.event, since=self.fault.begun + self.delay, has_instance=has_instance)
+        fault = next((fault for fault in reversed(self.faults) if fault.begun <= request.ended), self.faults[0])
+        has_instance = request.service in (self.in_reach if self.in_reach is not None else SEVERAL if len(self.cut_off) < 2 else ())
+        if request.begun > fault.ended:
+            return request._replace(event="returned", since=fault.ended, has_instance=has_instance)
+        return request._replace(event=fault.event, since=fault.begun + self.delay, has_instance=has_instance)
 
 
 class Script:
@@ -59,6 +65,7 @@ class Script:
         self.site, self.random, self.hasty = site, random.Random(seed), hasty
         self.step = Step("", History(SETTINGS))
         self.troubles: list[str] = []
+        self.can_step_clocks = False
 
     def shuffled(self, kinds: Sequence[str]) -> list[str]:
         return self.random.sample(kinds, len(kinds))
@@ -73,14 +80,25 @@ class Script:
         except (AssertionError, subprocess.SubprocessError) as error:
             self.troubles.append(str(error))
         ended = time.monotonic()
-        if not self.wait(lambda: self.site.is_calm(ended) and self.site.is_whole(), step.needs + 30 * PATIENCE):
+        if not self.wait(lambda: self.end_flapping() and self.site.is_calm(ended) and self.site.is_whole(), step.needs + 30 * PATIENCE):
             self.troubles.append(f"not all is well afterwards: {self.site.hosts[1].roster('status', fails=None).stdout}")
         self.collect()
         return step, judge(step.history) + [Violation(STUCK, 1, trouble) for trouble in self.troubles]
 
+    def end_flapping(self) -> bool:
+        """After three faults of an instance, `status` rightly tells of them for two minutes. A restart of its agent saves that time."""
+        lines = self.lines("flapping").get("host1", []) if self.step.faults else []
+        for line in lines:
+            self.step.name += f" ({line['Name']} flaps on {line['Host']})"
+            next(host for host in self.site.hosts.values() if host.name == line["Host"]).run("systemctl", "restart", "roster")
+        if lines:
+            self.wait(lambda: not any(self.lines("flapping").values()), 5 * PATIENCE)
+            self.step.afterwards.append(Fault("ill", self.step.faults[0].begun, time.monotonic(), {line["Name"] for line in lines}))
+        return not lines
+
     def collect(self) -> None:
         step, history, site = self.step, self.step.history, self.site
-        history.faults = [dataclasses.replace(step.fault, ended=step.fault.ended + step.delay)] if step.fault else []
+        history.faults = [dataclasses.replace(fault, ended=fault.ended + step.delay) for fault in step.faults] + step.afterwards
         history.requests = [step.explain(request) if request.error else request for request in site.requests
                             if request.begun >= history.begun and request.host not in step.cut_off]
         history.statuses = [status._replace(is_cut_off=status.host in step.cut_off) for status in site.statuses if status.at >= history.begun]
@@ -92,6 +110,34 @@ class Script:
         while not (is_met := condition()) and time.monotonic() < deadline:
             time.sleep(PAUSE)
         return is_met
+
+    def expect(self, what: str, condition: Callable[[], bool], seconds: float) -> None:
+        """Notes what the judge cannot know. The step goes on, so that it heals its fault."""
+        if not self.wait(condition, seconds * PATIENCE):
+            self.troubles.append(f"not within {seconds:g} s: {what}. {describe_status(self.site.statuses[-1], self.step.history)}")
+
+    def lines(self, problem: str = "") -> dict[str, list[dict[str, Any]]]:
+        """Returns the lines under WRONG of each host, or those with this problem."""
+        return {host: [line for line in (overview["Wrong"] if overview else []) if problem in ("", line.get("Problem"))]
+                for host, overview in self.site.latest(time.monotonic() - 2 * PATIENCE).items()}
+
+    def expect_line(self, problem: str, name: str, seconds: float, text: str = "") -> None:
+        """All hosts that are not cut off must have one such line."""
+        self.expect(f"every host has one line for {name}: {problem} {text}",
+                    lambda: all([text in line["Why"] for line in lines if line["Name"] == name] == [True]
+                                for host, lines in self.lines(problem).items() if host not in self.step.cut_off), seconds)
+
+    def expect_served(self, service: str, seconds: float, ways: Sequence[str] = ("virtual", "connection"), hosts: Iterable[int] = CLIENTS) -> None:
+        """After these seconds, no such request may fail. The table of guarantees has no time for it, or the judge does not see these hosts."""
+        since = time.monotonic() + seconds * PATIENCE
+        self.wait(lambda: False, seconds * PATIENCE + TIMEOUT + 1)
+        names = [self.site.hosts[number].name for number in hosts]
+        requests = [request for request in self.site.requests if request.begun >= since and request.service == service and request.way in ways
+                    and request.host in names]
+        if failed := [request for request in requests if request.error]:
+            self.troubles.append(f"later than {since - self.step.history.begun:.1f} s: {describe_requests(failed, self.step.history)}")
+        elif {request.host for request in requests} != set(names):
+            self.troubles.append(f"not all of {names} have asked for {service}")
 
     def host(self, among: Sequence[int] = (1, 2, 3, 4, 5)) -> InstalledHost:
         host = self.site.hosts[self.random.choice(among)]
@@ -112,13 +158,14 @@ class Script:
     @contextlib.contextmanager
     def fault(self, event: str, *cut_off: InstalledHost, delay: float = 0, check: float = SETTINGS.check) -> Iterator[None]:
         """The block provokes a fault, holds it, and heals it. `event` is a row of the table in docs/guarantees.md."""
-        step = self.step
-        step.fault, step.delay, step.cut_off = Fault(event, time.monotonic()), delay * PATIENCE, frozenset(host.name for host in cut_off)
+        step, fault = self.step, Fault(event, time.monotonic())
+        step.faults.append(fault)
+        step.delay, step.cut_off = delay * PATIENCE, step.cut_off | {host.name for host in cut_off}
         step.history.settings = SETTINGS._replace(check=check)
         try:
             yield
         finally:
-            step.fault.ended = time.monotonic()
+            fault.ended = time.monotonic()
 
     def hold(self) -> None:
         """Waits so long that the judge finds an outage which stays green."""
@@ -220,7 +267,7 @@ class Script:
             self.hold()
 
     def disk_full(self) -> None:
-        host = self.host()
+        host = self.host([number for number in self.site.hosts if number != LASTING])
         with self.fault("host"):
             host.run("sh", "-c", "mount -o remount,size=$(($(df --output=used / | tail -1) + 8192))k /; cat /dev/zero >/filler; test -s /filler")
             self.hold()
@@ -238,6 +285,233 @@ class Script:
             self.site.hosts[1].roster("jobs", "cancel", next(word for word in said.split() if word.isdigit()), fails=None)
             self.step.work = Fault("planned", begun, time.monotonic())
             on_each(broken, lambda host: host.run("sh", "-ec", "rm /run/web.broken; systemctl restart web"))
+
+    # --- Faults that leave things half dead ---------------------------------------------------------------------------
+
+    @contextlib.contextmanager
+    def resetting(self, name: str, host: InstalledHost) -> Iterator[None]:
+        """A firewall resets new connections from other hosts to the instance. Its check passes."""
+        with self.fault("unreachable", delay=1):
+            machines.run("nsenter", f"--net=/proc/{host.pid}/ns/net", "nft", f"""add table inet firewall
+                add chain inet firewall in {{ type filter hook input priority 0; }}
+                add rule inet firewall in iifname eth0 tcp dport {SERVICES[name].port} tcp flags syn reject with tcp reset""")
+            try:
+                self.expect_line("instance_unreachable", name, SETTINGS.time("unreachable", "status"), host.name)
+                yield
+            finally:
+                machines.run("nsenter", f"--net=/proc/{host.pid}/ns/net", "nft", "delete table inet firewall")
+
+    def instance_resets(self) -> None:
+        name = self.service("web", "api")
+        host = self.host([number for number in SERVICES[name].hosts if number not in CLIENTS])
+        with self.resetting(name, host):
+            said = self.site.hosts[1].roster("services", name, fails=None).stdout
+            assert "refuses" in said, said
+
+    def gate_with_unreachable(self) -> None:
+        """The only instance that clients can reach must not be drained. The other one may."""
+        unreachable, reachable = (self.host([number]) for number in self.random.sample(SERVICES["api"].hosts, 2))
+        with self.resetting("api", unreachable):
+            said = reachable.run("curl", "-s", "-w", " %{http_code}", "-X", "PUT", "localhost:8500/v1/roster/drain/api?if_safe").stdout
+            warning = unreachable.roster("drain", "api").stderr
+            for host in reachable, unreachable:
+                host.roster("undrain", "api")
+            assert said.endswith(" 412") and "cannot reach" in said and not warning, f"{said}; {warning}"
+
+    @contextlib.contextmanager
+    def no_majority(self) -> Iterator[None]:
+        servers = [self.site.hosts[2], self.site.hosts[3]]
+        with self.fault("lost", *servers), contextlib.ExitStack() as healing:
+            for host in servers:
+                kill(host, "roster")
+                healing.callback(host.run, "systemctl", "restart", "roster")
+            self.expect("no host has the core", lambda: not any(overview and overview["Core"]["Reachable"] for overview in self.site.latest(0).values()), 18)
+            self.wait(lambda: False, 1)  # Then hosts begin to correct their answers.
+            yield
+
+    def killed_without_majority(self) -> None:
+        name, host = self.instance("web", "mq")
+        with self.no_majority(), self.fault("ended"):
+            self.step.in_reach = SEVERAL
+            kill(host, name)
+            self.hold()
+            host.run("systemctl", "restart", name)
+
+    def drained_without_majority(self) -> None:
+        host, other = self.site.hosts[4], self.site.hosts[1]
+        with self.no_majority():
+            done = host.roster("drain", "web", fails=None)
+            self.expect(f"the drain is in force on its host: {done}", lambda: done.returncode == 75 and host.address not in host.addresses("web"), 0)
+        self.expect("the drain is published", lambda: host.address not in other.addresses("web"), SETTINGS.time("returned", "dns"))
+        host.roster("undrain", "web")
+
+    def primary_and_replica(self) -> list[InstalledHost]:
+        primary = (self.site.share / "primary").read_text()
+        return sorted((self.site.hosts[number] for number in SERVICES["store"].hosts), key=lambda host: host.name != primary)
+
+    def primary_frozen(self) -> None:
+        primary, replica = self.primary_and_replica()
+        self.step.in_reach = (*SEVERAL, "store")
+        with self.fault("ill"):
+            kill(primary, "store", "STOP")
+            self.site.promote(replica.name)
+            self.expect_served("store", SETTINGS.check + 2)
+            self.expect_line("", "store", 1)
+            kill(primary, "store", "CONT")
+
+    def primary_changes(self) -> None:
+        """The old primary goes on running, and keeps its connections."""
+        self.step.in_reach = (*SEVERAL, "store")
+        with self.fault("role"):
+            self.site.promote(self.primary_and_replica()[1].name)
+            self.expect_served("store", 1 + 2)  # The checks run each second.
+
+    def no_primary(self) -> None:
+        with self.fault("role"):
+            self.site.promote("")
+            self.hold()
+            self.expect_line("role_unclear", "store", 0)
+            self.site.promote(self.host(SERVICES["store"].hosts).name)
+
+    def none_healthy(self) -> None:
+        """`dns-none-healthy` keeps the instances in the answers, but all requests fail."""
+        hosts = [self.site.hosts[number] for number in SERVICES["mq"].hosts]
+        self.step.in_reach = [name for name in SEVERAL if name != "mq"]
+        with self.fault("ill"):
+            on_each(hosts, lambda host: host.run("touch", "/run/mq.ill"))
+            self.hold()
+            self.expect("mq is down, and in the answers", lambda: len(self.site.hosts[1].addresses("mq")) == len(hosts)
+                        and [line["Level"] for line in self.lines()["host1"] if line["Name"] == "mq"] == ["down"], 0)
+            on_each(hosts, lambda host: host.run("rm", "/run/mq.ill"))
+
+    def flapping(self) -> None:
+        """Crashes go on until an alert is due. There must be only one."""
+        name, host = self.instance("web", "mq")
+        crashes = 0
+        while crashes < 3 or (not self.hasty and time.monotonic() < self.step.faults[2].begun + SETTINGS.alerts_after + 5):
+            with self.fault("ended"):
+                kill(host, name)
+                self.wait(lambda: False, 3)
+                host.run("systemctl", "restart", name)
+            self.wait(lambda: False, self.random.uniform(3, 6))
+            crashes += 1
+        self.expect_line("flapping", name, 12, f"{crashes} failures" * (not self.hasty))
+        self.collect()
+        found = [alert.finding["kind"] for alert in self.step.history.alerts if alert.finding["state"] == "found"]
+        assert self.hasty or found == ["flapping"], f"the alerts are {found}"
+
+    def connected_mq(self, protocol: str) -> InstalledHost:
+        """Returns a host whose instance of mq has such a socket of a client."""
+        sockets = "".join(self.site.hosts[number].run("ss", "-Hn", f"--{protocol}", "state", "established").stdout for number in CLIENTS)
+        return self.host([number for number in SERVICES["mq"].hosts if f"{self.site.hosts[number].address}:{SERVICES['mq'].port}" in sockets])
+
+    def udp_instance_lost(self) -> None:
+        host = self.connected_mq("udp")
+        if self.random.random() < 0.5:
+            return self.lose([host], by_network=True)
+        with self.fault("ended"):
+            kill(host, "mq")
+            self.hold()
+            host.run("systemctl", "restart", "mq")
+
+    def client_agent_stopped(self) -> None:
+        """The hook goes on. The host stays up, so that is not on purpose for long."""
+        host = self.site.hosts[4]
+        with self.fault("agent", host):
+            host.run("systemctl", "stop", "roster")
+            self.expect_served("api", 0, ["virtual"], [host.number])
+            self.expect_line("agent_stopped", host.name, SETTINGS.time("agent", "status") - TIMEOUT - 1)
+            host.run("systemctl", "start", "roster")
+
+    def bad_key(self) -> None:
+        """The first program dies of the new value. The second must keep the old one."""
+        with self.fault("ended", delay=DRAIN_TIME):
+            self.host().roster("kv", "put", "shop/color", "bad")
+            self.expect_line("", "shop", 30, "shop/color")
+            self.hold()
+            self.site.hosts[1].roster("kv", "put", "shop/color", "blue")
+            for number in SERVICES["shop"].hosts:
+                self.site.hosts[number].run("systemctl", "start", "shop")
+
+    def backup_restored(self) -> None:
+        """A service that is younger than the backup keeps its virtual address. Another one comes while it is away."""
+        def addresses(name: str) -> list[str]:
+            return [self.site.hosts[number].run("getent", "hosts", f"{name}.virtual.roster.internal", check=False).stdout.partition(" ")[0]
+                    for number in CLIENTS]
+
+        def register(name: str) -> list[str]:
+            owner.roster("register", "--name", name, "--port", str(SERVICES["web"].port))
+            self.expect(f"{name} has an address", lambda: all(addresses(name)), 10)
+            return addresses(name)
+
+        first, *others = servers = [self.site.hosts[number] for number in SERVERS]
+        owner, (young, younger) = self.site.hosts[4], (f"young{self.random.getrandbits(24)}" for _ in range(2))
+        first.roster("snapshot", "save", f"/root/{young}")
+        before = register(young)
+        owner.roster("deregister", young)
+        with self.fault("lost", *servers, delay=5):
+            on_each(servers, lambda host: host.run("systemctl", "stop", "roster"))
+            first.roster("snapshot", "restore", f"/root/{young}", "--force")
+            first.run("systemctl", "start", "roster")
+            on_each(others, lambda host: host.run("sh", "-ec", "rm -r /var/lib/roster/coord; systemctl start roster"))
+            self.expect("three servers vote", lambda: list(first.servers().values()) == ["voter"] * 3, 60)
+        other, after = register(younger), register(young)
+        self.expect(f"{young} answers at its old address", lambda: owner.run("curl", "-s", before[-1], check=False).stdout == "web", 5)
+        for name in young, younger:
+            owner.roster("deregister", name)
+        assert after == before and not set(other) & set(before), f"{before} has become {after}, and another service has {other}"
+
+    def host_cloned(self) -> None:
+        """A copy of a host's disk boots with another address. Then the original reboots, and must get its name back."""
+        original, console = self.site.hosts[LASTING], self.site.hosts[1]
+        with self.fault("lost", original), contextlib.closing(InstalledHost(len(self.site.hosts) + 1, self.site.share)) as clone:
+            original.run("tar", "-cf", "/host/clone.tar", "--warning=none", "/var/lib/roster", check=False)  # Files may change meanwhile.
+            clone.run("tar", "-xf", "/host/clone.tar")
+            self.site.install(clone, ["web"])
+            clone.plug_in(original.name)
+            try:
+                clone.run("systemctl", "start", "web")
+                self.expect_line("host_cloned", original.name, 15)
+                with self.site.switched_off():
+                    assert not self.wait(lambda: clone.address in console.addresses("web"), 8), "the clone is in the answers"
+                self.expect("the original is back", lambda: original.address in console.addresses("web"), SETTINGS.time("returned", "dns"))
+            finally:
+                machines.run("ip", "link", "del", f"port{clone.number}")
+
+    def host_revoked(self) -> None:
+        host, console = self.site.hosts[5], self.host(SERVERS)
+        with self.fault("lost", host):
+            console.roster("members", "revoke", host.name)
+            self.expect("the host knows why", lambda: bool(self.lines("host_revoked")[host.name]), SETTINGS.session + 8)
+            host.roster("join", console.invite())
+
+    def set_clocks(self, hosts: Iterable[InstalledHost], ahead: int) -> None:
+        """Only the agents see this, through wrong_clock.c: the hosts share the machine's clock."""
+        for host in hosts:
+            with open(self.site.share / f"{host.name}.clock", "r+b") as file:
+                file.write(struct.pack("q", ahead))
+
+    def prepare_clocks(self) -> None:
+        if self.can_step_clocks:
+            return
+        self.can_step_clocks = True
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", self.site.share / "clock.so", pathlib.Path(__file__).with_name("wrong_clock.c")], check=True)
+        for host in self.site.hosts.values():
+            (self.site.share / f"{host.name}.clock").write_bytes(struct.pack("q", 0))
+            host.write("/etc/systemd/system/roster.service.d/clock.conf",
+                       f"[Service]\nEnvironment=LD_PRELOAD=/host/clock.so CLOCK_FILE=/host/{host.name}.clock\n")
+            host.run("sh", "-ec", "systemctl daemon-reload; systemctl restart roster")
+            since = time.monotonic()
+            self.wait(lambda since=since: self.site.is_calm(since, 1), 10)
+
+    def one_clock_steps(self) -> None:
+        host = self.host()
+        self.prepare_clocks()
+        with self.fault("host"):
+            self.step.faults[-1].names = {host.name}
+            self.set_clocks([host], self.random.choice([-600, 600]))
+            self.expect_line("clock_wrong", host.name, SETTINGS.time("host", "status"))
+            self.set_clocks([host], 0)
 
     # --- Planned work -------------------------------------------------------------------------------------------------
 
@@ -297,8 +571,54 @@ class Script:
     def agent_restarted(self) -> None:
         self.host().run("systemctl", "restart", "roster")
 
+    def pool_drained(self) -> None:
+        """The drain names the pools. Then the program lets them go, or the command closes them."""
+        host, flag = self.connected_mq("tcp"), self.service("--connections", "--close")
+        warning = host.roster("drain", "mq").stderr
+        self.expect(f"the drain names the clients: {warning}", lambda: "clients.service" in warning, 0)
+        if flag == "--connections":
+            host.run("touch", "/run/mq.closing")
+        said = host.roster("drain", "mq", flag)
+        if flag == "--close":
+            self.step.work = Fault("planned", time.monotonic())  # It warns that requests under way fail.
+        left = host.run("ss", "-Htn", "state", "established", f"sport = {SERVICES['mq'].port} and not dst 127.0.0.1").stdout
+        host.run("sh", "-ec", "rm -f /run/mq.closing; systemctl restart mq")
+        host.roster("undrain", "mq")
+        assert not left, f"{said}, but these are open: {left}"
+
+    def named_port_removed(self) -> None:
+        """One instance runs without the named port for a while. Its clients must get the other one."""
+        host, (port, _, _, file) = self.host(SERVICES["mq"].hosts), SERVICES["mq"]
+        for text, change in (file.replace(NAMED_PORTS, "port = {port}\n"), "touch"), (file, "rm"):
+            host.run("touch", "/run/mq.closing")
+            host.roster("drain", "mq", "--connections")
+            host.write("/etc/roster/services.d/mq.toml", text.format(name="mq", port=port))
+            host.roster("reload")
+            host.run("sh", "-ec", f"rm /run/mq.closing; {change} /run/mq.plain; systemctl restart mq")
+            host.roster("undrain", "mq")
+            self.wait(self.site.is_whole, 10)
+            self.wait(lambda: False, 3)
+
+    def client_rebooted(self) -> None:
+        host = self.site.hosts[LASTING]
+        self.step.cut_off = frozenset([host.name])
+        host.roster("drain", "--all")  # The hosts have no logind, which would let the agent do this.
+        with self.site.switched_off():
+            self.wait(lambda: False, self.random.uniform(0, 4))
+        host.roster("undrain", "--all")
+        self.expect_served("mq", 0, hosts=[host.number])
+
+    def all_clocks_step(self) -> None:
+        self.prepare_clocks()
+        for ahead in self.random.choice([-600, 600]), 0:
+            self.set_clocks(self.site.hosts.values(), ahead)
+            self.wait(lambda: False, 20)
+
 
 FAULTS = ("unit_killed", "unit_failing", "bad_release", "stopped_by_mistake", "process_hung", "unit_on_loopback", "nginx_dead", "host_unplugged",
-          "agent_killed", "only_host_lost", "majority_lost", "address_changed", "disk_full", "job_amid_failures")
+          "agent_killed", "only_host_lost", "majority_lost", "address_changed", "disk_full", "job_amid_failures", "instance_resets",
+          "gate_with_unreachable", "killed_without_majority", "drained_without_majority", "primary_frozen", "primary_changes", "no_primary",
+          "none_healthy", "flapping", "udp_instance_lost", "client_agent_stopped", "bad_key", "backup_restored", "host_cloned", "host_revoked",
+          "one_clock_steps")
 WORK = ("rolling_job", "two_jobs", "push_to_all", "rolling_push", "job_and_push", "instance_drained", "host_drained", "unit_restarted", "key_changed",
-        "agent_restarted")
+        "agent_restarted", "pool_drained", "named_port_removed", "client_rebooted", "all_clocks_step")

@@ -13,7 +13,8 @@ from outage_script import Script
 from systemd_host import SYSTEMD
 
 SEED = int(os.environ.get("SEED", "1"))
-STEPS = ("unit_on_loopback", "nginx_dead", "only_host_lost", "rolling_job", "push_to_all", "unit_restarted")
+STEPS = ("unit_on_loopback", "nginx_dead", "only_host_lost", "rolling_job", "push_to_all", "unit_restarted", "primary_changes", "pool_drained",
+         "killed_without_majority")
 
 
 @needs.root

@@ -16,7 +16,7 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from client_hosts import PORTS, Instance, Site
+from client_hosts import CHECK_TIMEOUT, PORTS, Instance, Site
 from roster import PATIENCE, QUICK_JAVA, wait_until
 from ten_hosts import on_each
 
@@ -182,12 +182,13 @@ class Scene:
     """The clients of `web.KIND` and `cache.KIND`, where KIND is "service" or "virtual".
 
     Call gather() before each event. An event is a context manager: it has happened when the block begins, and is repaired when it ends.
-    It yields the living instances.
+    It yields the living instances. One that needs preparation sets `known`.
     """
 
     def __init__(self, site: Site, kind: str) -> None:
         self.site, self.folder = site, site.client.directory
         self.web, self.cache = (f"{service}.{kind}.roster.internal" for service in PORTS)
+        self.known = 0.0  # from when a check or the kernel could know of the last event
         self.first, self.second, self.third, self.spare = site.others
         self.clients: dict[str, Client] = {}
         self.nginx: Client | None = None
@@ -230,8 +231,10 @@ class Scene:
         except AssertionError as error:
             raise AssertionError(f"{error}: {self.unserved(by, since, times)}") from None
 
-    def verdicts(self, since: float) -> dict[str, Verdict]:
-        return {name: judge(client.lines, since, time.monotonic()) for name, client in self.clients.items()}
+    def verdicts(self, since: float, wrong: str = "") -> dict[str, Verdict]:
+        """An answer of the instance with the name `wrong` is a failure."""
+        return {name: judge((Line(at, f"from {text}" if text == wrong else text) for at, text in client.lines), since, time.monotonic())
+                for name, client in self.clients.items()}
 
     def gather(self) -> None:
         """Makes three instances serve, with all kept connections on the first. Starts the clients if they do not run."""
@@ -288,3 +291,63 @@ class Scene:
             yield list(self.site.instances.values())
         finally:
             self.first.start()
+
+    @contextlib.contextmanager
+    def resetting(self) -> Iterator[list[Instance]]:
+        """A firewall resets all connections to the first instance, whose programs run."""
+        self.first.machine.rule(f"add rule inet faults in iifname eth0 tcp dport {{ {', '.join(map(str, PORTS.values()))} }} reject with tcp reset")
+        try:
+            yield self.all_but_the_first()
+        finally:
+            self.first.machine.heal()
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[list[Instance]]:
+        """Needs `close_hung`."""
+        instance = self.site.instances[self.first]
+        instance.add_checks({"web": {"HTTP": f"http://{instance.address}:{PORTS['web']}/"},
+                             "cache": {"Args": ["sh", "-c", "redis-cli ping | grep -qx PONG || exit 2"]}})
+        self.wait_until_served(list(self.site.instances.values()), times=15)
+        for program in instance.programs:
+            program.send_signal(signal.SIGSTOP)
+        self.known = time.monotonic() + CHECK_TIMEOUT
+        try:
+            yield self.all_but_the_first()
+        finally:
+            for program in instance.programs:
+                program.send_signal(signal.SIGCONT)
+            self.site.retire(self.first)
+
+    @contextlib.contextmanager
+    def killed_without_majority(self) -> Iterator[list[Instance]]:
+        self.site.core.kill()
+        self.wait_until_served(list(self.site.instances.values()), times=20)
+        self.known = time.monotonic()
+        try:
+            with self.program_killed() as living:
+                yield living
+        finally:
+            self.site.core.start()
+            for host in self.site.client, *self.site.others:
+                self.site.wait_for_core(host)
+
+    @contextlib.contextmanager
+    def primary_changed(self) -> Iterator[list[Instance]]:
+        """New clients ask for the tag `primary`. It goes from the first instance to the second, and both go on running."""
+        names, (old, new) = (self.web, self.cache), (self.site.instances[host] for host in (self.first, self.second))
+        self.stop_clients()
+        (self.folder / old.name).touch()
+        for instance in old, new:
+            instance.add_checks(dict.fromkeys(PORTS, {"Args": ["test", "-e", str(self.folder / instance.name)], "Tag": "primary", "Status": "critical"}))
+        self.web, self.cache = (f"primary.{name}" for name in names)
+        try:
+            self.start_clients_that_keep_connections()
+            self.start_clients_that_connect_each_time()
+            self.wait_until_served([old], times=15)
+            (self.folder / old.name).rename(self.folder / new.name)
+            self.known = time.monotonic()
+            yield [new]
+        finally:
+            self.stop_clients()
+            self.web, self.cache = names
+            self.site.retire(self.first)

@@ -94,7 +94,7 @@ backend = ["retry-on conn-failure empty-response response-timeout"]
 class Rolling(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.hosts = cls.enterClassContext(installed_hosts(10, lasting=True))
+        cls.hosts = cls.enterClassContext(installed_hosts(10, lasting=range(1, 11)))
         cls.edge, *cls.webs = cls.hosts
         form_cluster(cls.hosts)
         for host in cls.hosts:
