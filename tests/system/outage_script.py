@@ -265,6 +265,8 @@ class Script:
         with self.fault("lost", host, delay=5):
             move(f"{machines.NETWORK}.{int(host.address.rpartition('.')[2]) + 10}")
             self.hold()
+            if host.number in CLIENTS:
+                host.run("systemctl", "restart", "clients")  # Their sockets have the old address: see the row "moved".
 
     def disk_full(self) -> None:
         host = self.host([number for number in self.site.hosts if number != LASTING])
