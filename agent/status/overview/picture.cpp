@@ -150,6 +150,22 @@ const Check* find_worst(const std::vector<Check>& checks) {
     return worst == checks.end() || worst->status.health == Health::passing ? nullptr : &*worst;
 }
 
+void Picture::note_departures(const catalog::ServiceView& before,
+                              const catalog::ServiceView& after) {
+    const auto expected = expected_.find(after.name).number().value_or(0);
+    if (after.instances.size() >= std::min<std::size_t>(before.instances.size(), expected)) return;
+    for (const auto& one : before.instances) {
+        const auto& record = one.record;
+        if (!one.node || !one.node->record.drain || departures_.size() == list_max ||
+            !after.instances.with_id(record.node(), record.id()).empty())
+            continue;
+        departures_.push_back(
+            {.instance = {.service = after.name, .id = std::string(record.id())},
+             .host = std::string(record.node()),
+             .until_ms = now_ms_ + std::chrono::milliseconds(reboot_lasts_max).count()});
+    }
+}
+
 void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
     const auto& name = change.either().name;
     const auto after = narrow(change.after, catalog::Scope::home);
@@ -161,10 +177,11 @@ void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
         spellings.insert(std::ranges::lower_bound(spellings, name, {}, &catalog::ServiceView::name),
                          after);
     if (!spellings.empty()) {
-        const bool is_new = std::exchange(service.view, catalog::unite(spellings)) == nullptr;
+        const auto before = std::exchange(service.view, catalog::unite(spellings));
+        if (before) note_departures(*before, *service.view);
         changed_.insert(name);
         given_up_.erase(name);
-        if (is_new && has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
+        if (!before && has_dns_name_ && !has_dns_name_(name)) nameless_.insert(name);
         return;
     }
     const auto held = catalog::instances_of(service.view.get()).held();
@@ -198,6 +215,11 @@ void Picture::apply(const catalog::Publication& publication) {
             hosts_.erase(name);
         if (name != own_.node) unreached_.put(name, after ? after->record.problems : Problems());
     }
+    std::erase_if(departures_, [this](const Departure& one) {
+        const auto host = hosts_.find(one.host);
+        return now_ms_ >= one.until_ms || is_registered(one.host, one.instance) ||
+               (host != hosts_.end() && !host->second->record.drain);
+    });
 }
 
 void Picture::apply(OwnState own) {

@@ -84,7 +84,7 @@ private:
     // The instances of a service that are no longer registered, because of planned work.
     struct Gone {
         std::size_t with_permit = 0;
-        std::size_t with_host = 0;  // that was stopped
+        std::size_t with_host = 0;  // that was stopped, or is drained
         Excuse excuse = {};
         std::string host = {};
     };
@@ -96,6 +96,15 @@ private:
         std::int64_t since_ms = 0;
     };
 
+    // An instance that has left a drained host, whose units stop before its agent does.
+    struct Departure {
+        gate::Instance instance;
+        std::string host;
+        std::int64_t until_ms = 0;
+    };
+
+    void note_departures(const catalog::ServiceView& before, const catalog::ServiceView& after);
+    [[nodiscard]] bool is_registered(const std::string& host, const gate::Instance& instance) const;
     void apply_home(const catalog::Change<catalog::ServiceView>& change);
     void pass_time();
     void await_deadline(std::int64_t until_ms);
@@ -139,6 +148,7 @@ private:
     std::set<std::string, catalog::FoldedOrder> noted_;    // services that are not well
     MissedServices expected_;
     std::map<std::string, GivenUp, catalog::FoldedOrder> given_up_;
+    std::vector<Departure> departures_;  // at most list_max
     MissingRoles roles_;
     UnreachedInstances unreached_;
     SiteLines sites_;

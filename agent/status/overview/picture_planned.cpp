@@ -27,6 +27,16 @@ void take_excuse(Line& line, Excuse excuse) {
 
 }  // namespace
 
+bool Picture::is_registered(const std::string& host, const gate::Instance& instance) const {
+    const auto service = services_.find(instance.service);
+    if (service == services_.end()) return false;
+    const auto& instances = service->second.view->instances;
+    if (!instances.with_id(host, instance.id).empty()) return true;
+    return std::ranges::any_of(instances.held(), [&](const auto& one) {
+        return one.record.node() == host && one.record.id() == instance.id;
+    });
+}
+
 Picture::GoneServices Picture::find_gone() const {
     GoneServices all;
     for (const auto& host : bulletins_.hosts.absent) {
@@ -38,15 +48,16 @@ Picture::GoneServices Picture::find_gone() const {
             gone = {0, gone.with_host + 1, *excuse, host.node};
         }
     }
-    const auto is_registered = [this](const std::string& host, const gate::Instance& instance) {
-        const auto service = services_.find(instance.service);
-        if (service == services_.end()) return false;
-        const auto& instances = service->second.view->instances;
-        if (!instances.with_id(host, instance.id).empty()) return true;
-        return std::ranges::any_of(instances.held(), [&](const auto& one) {
-            return one.record.node() == host && one.record.id() == instance.id;
-        });
-    };
+    for (const auto& [instance, host, until_ms] : departures_) {
+        // What the master says of an absent host comes first.
+        const auto& absent = bulletins_.hosts.absent;
+        const bool is_absent =
+            !hosts_.contains(host) &&
+            std::ranges::find(absent, host, &bulletins::AbsentHost::node) != absent.end();
+        if (is_absent || now_ms_ >= until_ms || planned_.find_host(host) != nullptr) continue;
+        auto& gone = all[fold_case(instance.service)];
+        gone = {0, gone.with_host + 1, {"an instance has left a drained host", until_ms}, host};
+    }
     for (const auto& held : planned_.hosts) {
         for (const auto& permit : held->permits) {
             for (const auto& one : permit.instances) {

@@ -51,6 +51,27 @@ TEST_F(MissedServicesTest, a_reader_learns_no_name_that_it_may_not_read) {
     EXPECT_EQ((line.host + line.why).find("secret-host"), std::string::npos);
 }
 
+TEST_F(MissedServicesTest, an_instance_that_leaves_a_drained_host_counts_until_the_drain_ends) {
+    const auto show_host = [this](const NodeRecord& record) {
+        auto step = support::publication(5);
+        step.nodes = {{.after = support::make_node("b", "10.0.0.2", record)}};
+        picture.apply(step);
+        return support::Instance{.node = step.nodes.front().after};
+    };
+    NodeRecord drained;
+    drained.drain = Drain{.reason = "reboot"};
+    remember("web", {.commanded = 2});
+    serve("web", {well, show_host(drained)});
+    serve("web", {well});
+    EXPECT_TRUE(picture.look().is_well());
+
+    const auto back = show_host({});
+    EXPECT_FALSE(picture.look().is_well());
+    serve("web", {well, back});
+    serve("web", {well});
+    EXPECT_FALSE(picture.look().is_well());
+}
+
 TEST_F(MissedServicesTest, too_few_instances_are_wrong_but_a_drained_one_counts) {
     auto drained = well;
     drained.draining = true;
