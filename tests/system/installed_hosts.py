@@ -6,6 +6,7 @@ import pathlib
 import shutil
 import tempfile
 import time
+from collections.abc import Container, Iterator
 
 import machines
 from bare_hosts import Operator
@@ -21,7 +22,7 @@ class InstalledHost(Operator, SystemdHost):
         self.number, self.name, self.address = number, f"host{number}", f"{machines.NETWORK}.{number}"
         settle(self, share)
 
-    def plug_in(self, name=""):
+    def plug_in(self, name: str = "") -> None:
         """`name` is the name that the host takes for its own, if not `self.name`."""
         port = f"port{self.number}"
         machines.run("ip", "link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", str(self.pid))
@@ -38,7 +39,7 @@ class InstalledHost(Operator, SystemdHost):
 
 
 @contextlib.contextmanager
-def installed_hosts(count, lasting=()):
+def installed_hosts(count: int, lasting: Container[int] = ()) -> Iterator[list[InstalledHost]]:
     """The hosts with the numbers in `lasting` can boot again. Needs root, and machines.enter() must have been called."""
     share = pathlib.Path(tempfile.mkdtemp(prefix="roster-test-"))
     share.chmod(0o755)

@@ -65,7 +65,7 @@ class Client:
             return f"{self.asked}: {error.strerror or error}"
         if (code, body.decode()) == ("200", self.body):
             return ""
-        return code if code == NO_ADDRESS else f"{self.asked}: {code or 'empty response'} {body[:20].decode() if code == '200' else ''}".strip()
+        return NO_ADDRESS if code == NO_ADDRESS else f"{self.asked}: {code or 'empty response'} {body[:20].decode() if code == '200' else ''}".strip()
 
     def dns(self) -> tuple[str, bytes]:
         """Keeps an answer for its TTL, and takes the addresses in turn."""

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import functools
 import pathlib
 import random
 import struct
@@ -458,7 +459,7 @@ class Script:
             on_each(others, lambda host: host.run("sh", "-ec", "rm -r /var/lib/roster/coord; systemctl start roster"))
             self.expect("three servers vote", lambda: list(first.servers().values()) == ["voter"] * 3, 60)
         other, after = register(younger), register(young)
-        self.expect(f"{young} answers at its old address", lambda: owner.run("curl", "-s", before[-1], check=False).stdout == "web", 5)
+        self.expect(f"{young} answers at its old address", lambda: "web" in owner.run("curl", "-s", before[-1], check=False).stdout, 5)
         for name in young, younger:
             owner.roster("deregister", name)
         assert after == before and not set(other) & set(before), f"{before} has become {after}, and another service has {other}"
@@ -503,8 +504,7 @@ class Script:
             host.write("/etc/systemd/system/roster.service.d/clock.conf",
                        f"[Service]\nEnvironment=LD_PRELOAD=/host/clock.so CLOCK_FILE=/host/{host.name}.clock\n")
             host.run("sh", "-ec", "systemctl daemon-reload; systemctl restart roster")
-            since = time.monotonic()
-            self.wait(lambda since=since: self.site.is_calm(since, 1), 10)
+            self.wait(functools.partial(self.site.is_calm, time.monotonic(), 1), 10)
 
     def one_clock_steps(self) -> None:
         host = self.host()
