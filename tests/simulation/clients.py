@@ -9,10 +9,11 @@ import socket
 
 import truth
 from outage_judge import NO_ADDRESS, Ownership, Request
-from simulator import Connection
+from simulator import RESET, Connection
 from world import Host, World
 
 TIMEOUT = 1.9  # of a request. A client makes one each second, unless it still waits.
+POOL_LIFETIMES = (20, math.inf, math.inf)  # A pool replaces a connection that is older, when it is idle.
 LOCK_TTL = 10
 Peer = tuple[str, int]
 
@@ -42,7 +43,8 @@ class Client:
         self.addresses: list[str] = []
         self.expires, self.turns = 0.0, itertools.count()
         self.connection: Connection | None = None
-        self.source = ""  # the host's address when the connection was made
+        self.lifetime = host.world.chance.choice(POOL_LIFETIMES)
+        self.opened, self.source = 0.0, ""  # when the connection was made, and the host's address then
         self.is_waiting = False  # for a response on the open connection
 
     async def run(self) -> None:
@@ -67,9 +69,12 @@ class Client:
                 failed = request._replace(ended=world.now, error=f"{peer[0]}: {error}" if peer else error)
                 failed = truth.explain(failed, host, peer)
                 world.history.requests.append(failed._replace(event="moved") if self.connection and self.source != host.address else failed)
+                world.reached.add(f"{failed.event} by {self.way}")
+                if error == RESET and not truth.may_be_reset(world.by_address.get(peer), host, self.opened):
+                    world.compare(f"the connection of {host.name} to {self.service} at {peer[0]}", "it was closed", "it works")
             elif not error and peer in world.by_address:
                 world.by_address[peer].served[host] = world.now
-            if self.way != "connection" or (self.connection and self.connection.error):
+            if self.way != "connection" or (self.connection and self.connection.error) or (not error and world.now > self.opened + self.lifetime):
                 self.hang_up()
 
     def hang_up(self) -> None:
@@ -83,7 +88,7 @@ class Client:
                 return NO_ADDRESS
             address, port = peers[next(self.turns) % len(peers)]
             self.connection = Connection.dial(self.host.world.simulator, self.host.name, address=address, port=port)
-            self.source = self.host.address
+            self.opened, self.source = self.host.world.now, self.host.address
         if not self.is_waiting:
             self.connection.send_request("GET", "/")
         self.is_waiting = True
@@ -101,7 +106,7 @@ class Client:
         if world.now >= self.expires:
             kind = "virtual" if self.way in ("virtual", "connection") else "service"
             self.addresses, ttl = await look_up(self.host, f"{'primary.' * self.wants_primary}{self.service}.{kind}")
-            for instance in world.instances if self.wants_primary else []:
+            for instance in world.instances if self.wants_primary and kind == "service" else []:
                 if instance.service == self.service and instance.host.address not in self.addresses:
                     instance.left_out[self.host] = world.now
             self.expires = world.now + (ttl - 0.1 if self.way == "dns" or not self.addresses else math.inf)

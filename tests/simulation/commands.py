@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 import fleet
 import truth
+from comparisons import compare_problem, read_addresses
 from faults import has_no_drain, hold_failing_reloads, host_fault, list_site_names, members, programs
 from outage_judge import ANY, COPY_TIME, Reading, Write
 from simulator import Result
@@ -19,6 +20,8 @@ COMMANDS = ("drain", "undrain", "expect", "kv", "register", "deregister", "jobs 
             "snapshot restore", "sites invite", "sites join", "sites remove", "sites failover", "authority replace", "authority save",
             "authority restore", "recover", "servers demote", "servers promote")
 MANNERS = {"once": 3, "twice at once": 1, "interrupted": 1}  # with their weights
+DRAIN_FLAGS = ([], ["--connections"])
+LATE = 75  # an exit code
 
 
 async def order(turn: Turn, host: Host, *args: str) -> Result:
@@ -102,13 +105,34 @@ async def set_number(turn: Turn) -> None:
 # --- Planned work -----------------------------------------------------------------------------------------------------------------
 
 
+async def follow_unpublished(turn: Turn, instances: list[Instance], begun: float) -> None:
+    """The drain is in force on its own host. If the core is back before the step ends, all hosts get it."""
+    world, host = turn.world, instances[0].host
+    world.reached.add("a drain waited for the core")
+    for instance in instances:
+        addresses = await read_addresses(host, f"{instance.service}.service")
+        if truth.is_coreless(host) and max(host.changed, host.site.core_changed) < begun - world.plan.settings.session:
+            world.compare(f"the answer for the drained {instance.id} on {host.name}", addresses, [each for each in addresses if each != host.address])
+    await turn.hold()
+    if truth.is_settled(host) and not host.site.restored:
+        for instance in instances:
+            key = host.site.name, "drain", instance.id
+            world.history.writes.append(Write(key, True, begun, world.now - COPY_TIME - 1, True))
+            await read_key(turn.choose(members(turn)), key)
+
+
 async def work_drained(turn: Turn, instances: list[Instance], host: Host, *what: str) -> None:
     """Stops the instances if the drain succeeds without a warning. Otherwise the operator takes it back."""
     world, drains = turn.world, [("drain", instance.id) for instance in instances]
     for instance in instances:
         instance.change(is_drained=None)
-    result = await write(turn, host, drains, True, "drain", *what)
-    if result.code == 0 and "warning" not in result.err:
+    begun, is_own = world.now, host is instances[0].host and host.has_agent
+    result = await write(turn, host, drains, True, "drain", *what, *turn.choose(DRAIN_FLAGS))
+    if is_own and max(host.changed + 5, host.site.halted_since + 5) < begun and host.free_bytes and result.code != 128 + signal.SIGINT:
+        world.compare(f"the exit code of a drain on {host.name} without the core", result.code, LATE)
+    if result.code == LATE and "Not published yet" in result.err:
+        await follow_unpublished(turn, instances, begun)
+    elif result.code == 0 and "warning" not in result.err:
         for instance in instances:
             instance.change(is_drained=True, state="ended", stopped_on_purpose=world.now if len(instances) == 1 or instance.check == "http" else None)
         await turn.hold()
@@ -263,6 +287,14 @@ async def join(turn: Turn) -> None:
         await hold_failing_reloads(turn, host)
 
 
+async def compare_revoked(host: Host) -> None:
+    world, begun = host.world, host.world.now
+    await asyncio.sleep(world.plan.settings.time("returned", "status"))
+    can_ask = truth.find_recovery(*host.site.servers) < begun and truth.find_majority(host.site) and world.rules_changed < begun and not world.rules
+    if host.is_revoked and can_ask:
+        await compare_problem(host, "host_revoked")
+
+
 @step()
 async def revoke(turn: Turn) -> None:
     """The host runs on. At the end it joins again."""
@@ -271,7 +303,9 @@ async def revoke(turn: Turn) -> None:
         turn.tell(f"somebody removes {host.name}")
         host.is_member = False
         host.is_revoked = await fleet.remove(lambda: order(turn, fleet.find_console(turn.site), "members", "revoke", host.name))
+        asking = world.simulator.spawn(compare_revoked(host))
         await turn.hold()
+        asking.cancel()
         host.is_revoked = False
         can_ask = truth.find_majority(turn.site) and not world.rules
         asked, result = world.now, await host.roster("join", host.token) if world.has("invited") else None  # Somebody tries its old token first.

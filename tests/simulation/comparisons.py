@@ -37,13 +37,21 @@ async def read_status(host: Host, two_primaries: frozenset[str] = frozenset()) -
             compare_level(host, line["Name"], [each["Level"] for each in overview["Wrong"] if each["Name"] == line["Name"]])
 
 
+async def compare_problem(host: Host, problem: str) -> None:
+    """The host's status has this problem, unless something happens to that host meanwhile."""
+    asked, overview = host.world.now, await host.read("/v1/roster/overview")
+    if overview and host.changed < asked:
+        problems = [line.get("Problem") for line in overview["Wrong"]]
+        host.world.reached.update(f"problem {each}" for each in problems if each)
+        host.world.compare(f"the problems on {host.name}", problems, problems if problem in problems else [problem])
+
+
 def compare_level(host: Host, service: str, levels: list[str]) -> None:
     """A service is down if its checks show that no instance is of use to its clients."""
     instances = [instance for instance in host.world.instances if instance.service == service and instance.host.site is host.site]
     is_own = instances and host.site.rules.get(service, False) is False and not any(instance.source for instance in instances)
     if is_own and all(truth.find_defect(instance, host) in ("ended", "ill", "role") for instance in instances) and truth.is_at_rest(instances, host):
-        facts = ["none-healthy"] * truth.answers_with_unhealthy(instances[0]) + ["no primary"] * (instances[0].check == "role")
-        host.world.compare(f"the level of {service} on {host.name}", "down" if "down" in levels else levels[0], "down", *facts)
+        host.world.compare(f"the level of {service} on {host.name}", "down" if "down" in levels else levels[0], "down")
 
 
 async def watch_primary(host: Host) -> None:
@@ -81,14 +89,15 @@ async def compare_answer(host: Host, service: str) -> None:
         return
     expected = {instance.host.address for instance in instances
                 if instance.host.site is host.site and truth.is_expected(instance, host) and host.site.is_drained is False}
+    if addresses:
+        expected -= {instance.host.address for instance in instances if truth.may_be_kept_out(instance)}
     if service == "solo" and host.site.rules.get(service, False) is not False:  # Its rule may prefer another site.
         expected = set()
     allowed = {address for address in addresses if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, host)}
     surplus = [world.by_address.get((address, instances[0].port)) for address in addresses if address not in allowed]
     has_trouble = any(fault.names != set() for fault in world.history.faults)
     facts = ["has target" if surplus else "no target", *["has source"] * bool(instances[0].source),
-             *["deregistered"] * any(instance and instance.is_registered is False and has_trouble for instance in surplus),
-             *["no core"] * any(instance and instance.host.has_agent and not truth.is_published(instance) for instance in surplus)]
+             *["deregistered"] * any(instance and instance.is_registered is False and has_trouble for instance in surplus)]
     world.compare(f"the answer for {service} on {host.name}", addresses, sorted(expected | allowed), *facts)
 
 
@@ -102,7 +111,8 @@ async def compare_link(host: Host, other: Site) -> None:
         return
     state = next((each["State"] for each in sites["Sites"] if each["Name"] == other.name), "unknown")
     world.compare(f"the state of {other.name} on {host.name}", state, "linked", "other site")
-    expected = {instance.host.address for instance in instances if truth.is_expected(instance, servers[0]) and other.is_drained is False}
+    expected = {instance.host.address for instance in instances if truth.is_expected(instance, servers[0]) and other.is_drained is False
+                and not truth.may_be_kept_out(instance)}
     allowed = {address for address in addresses if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, servers[0])}
     world.compare(f"the answer for web of {other.name} on {host.name}", addresses, sorted(expected | allowed), "other site")
 
@@ -127,8 +137,8 @@ def compare_exports(consul: Consul) -> None:
     may_write = consul.state == "" or (consul.state == "refusing" and len(consul.followers) > 1)
     is_whole = all(map(truth.is_settled, consul.followers + [each.host for each in instances])) and not world.rules and site.is_drained is not None
     if may_write and is_whole and world.now > consul.changed + BRIDGE_TIME and truth.is_at_rest(instances, consul.followers[0]):
-        expected = sorted(instance.id for instance in instances if truth.is_expected(instance, consul.followers[0]) and not site.is_drained)
-        unsure = {instance.id for instance in instances if instance.is_drained is None or instance.host.do_programs_fail}
+        unsure = {instance.id for instance in instances if instance.is_drained is None or instance.host.do_programs_fail or truth.may_be_kept_out(instance)}
+        expected = sorted({instance.id for instance in instances if truth.is_expected(instance, consul.followers[0]) and not site.is_drained} - unsure)
         world.compare("the passing copies of web in Consul", sorted(set(consul.list_passing("web")) - unsure), expected, *["drained site"] * site.is_drained)
 
 

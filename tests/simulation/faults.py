@@ -9,11 +9,15 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 import fleet
+import truth
+from comparisons import compare_problem
 from outage_judge import ANY, Write
 from outside import Consul, Source
 from simulator import Result
-from steps import Turn, step
-from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, World
+from steps import Impossible, Turn, step
+from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
+
+CLONE_TIME = 6  # seconds until all hosts report a clone
 
 
 def list_site_names(world: World) -> set[str]:
@@ -63,8 +67,7 @@ def list_reported(instance: Instance) -> set[str]:
     return {instance.service} | (instance.source.names if instance.source else set())
 
 
-async def change_program(turn: Turn, state: str, how: str) -> None:
-    instances = [instance for instance in programs(turn) if state != "local" or not instance.source]
+async def change_program(turn: Turn, state: str, how: str, instances: list[Instance]) -> None:
     with turn.take(instances) as instance, turn.world.fault("returned", list_reported(instance)):
         turn.tell(f"{instance.id} {how}")
         instance.change(state=state)
@@ -74,22 +77,32 @@ async def change_program(turn: Turn, state: str, how: str) -> None:
 
 @step()
 async def program_ends(turn: Turn) -> None:
-    await change_program(turn, "ended", "ends")
+    await change_program(turn, "ended", "ends", programs(turn))
 
 
 @step()
 async def program_hangs(turn: Turn) -> None:
-    await change_program(turn, "hung", "hangs")
+    await change_program(turn, "hung", "hangs", programs(turn))
+
+
+@step("close-hung")
+async def program_pauses(turn: Turn) -> None:
+    """As for a garbage collection: its check may fail, but `close_hung` must close nothing."""
+    with turn.take(programs(turn)) as instance, turn.world.fault("returned", list_reported(instance)):
+        turn.tell(f"{instance.id} pauses")
+        instance.change(state="hung")
+        await asyncio.sleep(turn.chance.uniform(0.5, 1) * turn.world.plan.settings.hung)
+        instance.change(state="serving")
 
 
 @step()
 async def program_fails(turn: Turn) -> None:
-    await change_program(turn, "failing", "answers with errors")
+    await change_program(turn, "failing", "answers with errors", programs(turn))
 
 
 @step()
 async def program_on_loopback(turn: Turn) -> None:
-    await change_program(turn, "local", "listens only on loopback")
+    await change_program(turn, "local", "listens only on loopback", [instance for instance in programs(turn) if not instance.source])
 
 
 @step()
@@ -208,6 +221,19 @@ async def many_lose_power(turn: Turn) -> None:
 
 
 @step()
+async def majority_lost(turn: Turn) -> None:
+    """Most servers lose power, and then a program on another host ends."""
+    async def end_program() -> None:
+        await asyncio.sleep(turn.chance.uniform(0, 10))
+        with contextlib.suppress(Impossible):
+            await change_program(turn, "ended", "ends", [instance for instance in programs(turn) if instance.host.is_up])
+
+    free = [host for host in turn.site.servers if host.is_member and not host.is_taken]
+    servers = turn.chance.sample(free, min(len(free), len(turn.site.servers) // 2 + 1)) or turn.choose([])
+    await asyncio.gather(cut_power(turn, servers), end_program())
+
+
+@step()
 async def freeze(turn: Turn) -> None:
     with turn.take(members(turn)) as host, host_fault(turn.world, [host]):
         turn.tell(f"{host.name} is frozen")
@@ -308,8 +334,8 @@ async def disk_lost(turn: Turn) -> None:
 
 @step()
 async def clone(turn: Turn) -> None:
-    """A copy of a running host starts at another address."""
-    original, world = turn.choose(members(turn)), turn.world
+    """A copy of a running host starts at another address. It would rightly replace an original that it never finds alive, so it is switched off then."""
+    original, world = turn.choose(list(filter(truth.is_settled, members(turn)))), turn.world
     copy = Host(world, turn.site, f"copy{turn.step.number}")
     turn.tell(f"{copy.name} is a clone of {original.name}")
     copy.node = original.node
@@ -318,30 +344,41 @@ async def clone(turn: Turn) -> None:
     for instance in original.instances:
         if instance.is_registered and not instance.source:
             Instance(copy, instance.service, instance.port, instance.check).is_copy = True
-    with world.fault("returned", list_affected([original])):
+    with world.fault("returned", {original.node}):
         copy.power_on()
-        world.note("a clone runs", copy, original not in turn.site.servers)  # That of a server refuses to start.
-        await turn.hold()
-        world.note("a clone runs", copy, False)
+        for _ in range(CLONE_TIME * 5):
+            await asyncio.sleep(0.2)
+            if not truth.is_settled(original):
+                break
+        else:
+            if original not in turn.site.servers:  # The clone of a server refuses to start.
+                await compare_problem(original, "host_cloned")
+        if truth.is_settled(original) or (copy.folder / "data/clone").exists():
+            await turn.hold()
         copy.power_off()
-        world.touch([original, copy])
+
+
+async def step_clock(turn: Turn, stepping: Host | Site, seconds: int) -> None:
+    """Only a host whose clock steps alone is wrong. A server needs the other hosts to find that out, so any may be named if they are in trouble."""
+    site, world = turn.site, turn.world
+    wrong = set() if stepping is site else {stepping.node}
+    with world.fault("host", {host.node for host in site.hosts} if stepping is site or stepping in site.servers else wrong) as fault:
+        turn.tell(f"the clock of {stepping.name} steps by {seconds} s")
+        for change in (seconds, -seconds):
+            stepping.clock_error += change
+            for host in world.hosts:
+                host.apply()
+            if change == seconds:
+                await turn.hold()
+    await asyncio.sleep(world.plan.settings.time("host", "status"))
+    is_calm = truth.find_recovery(*site.hosts) < turn.begun and all(map(truth.has_core, site.hosts)) and not turn.overlaps_its_kind()
+    fault.names = wrong if is_calm else fault.names
 
 
 @step()
 async def clock_steps(turn: Turn) -> None:
-    """If all clocks step together, no host is wrong."""
-    world = turn.world
-    hosts = turn.choose([[turn.choose(members(turn))]] * 3 + [turn.site.hosts])
-    seconds = turn.choose((-3600, -90, -5, 5, 90, 3600))
-    is_fault = len(hosts) < len(turn.site.hosts)
-    with world.fault("host", {host.node for host in (turn.site.hosts if hosts[0] in turn.site.servers else hosts) if is_fault}):
-        turn.tell(f"the clock of {' '.join(host.name for host in hosts)} steps by {seconds} s")
-        for change in (seconds, -seconds):
-            for host in hosts:
-                host.clock_error += change
-                host.apply()
-            if change == seconds:
-                await turn.hold()
+    stepping = turn.choose([turn.choose(members(turn))] * 3 + [turn.site]) if len(turn.site.hosts) > 1 else turn.site
+    await step_clock(turn, stepping, turn.choose((-3600, -90, -5, 5, 90, 3600)))
 
 
 @step()
@@ -425,15 +462,18 @@ async def resets(turn: Turn) -> None:
     await disturb(turn, both_ways([host], turn.world.hosts, share=0.1, resets=True), [host])
 
 
-@step()
-async def port_blocked(turn: Turn) -> None:
-    instance, world, does_reset = turn.choose(programs(turn)), turn.world, turn.choose((False, True))
-    clients = turn.choose([world.hosts, [turn.choose(turn.site.client_hosts)]])
+async def block_port(turn: Turn, instance: Instance, clients: list[Host], does_reset: bool) -> None:
+    world = turn.world
     turn.tell(f"a firewall {'resets' if does_reset else 'drops'} connections from {' '.join(names_of(clients))} to {instance.id}")
-    with world.fault("unreachable", {instance.service, *(host.node for host in clients)}):
+    with world.fault("unreachable", {instance.service, instance.host.node, *(host.node for host in clients)}):
         instance.changed = world.now
         await hold_rules(turn, [Rule(names_of(clients), [instance.host.name], resets=does_reset, is_firewall=True, ports=[instance.port])])
         instance.changed = world.now
+
+
+@step()
+async def port_blocked(turn: Turn) -> None:
+    await block_port(turn, turn.choose(programs(turn)), turn.choose([turn.world.hosts, [turn.choose(turn.site.client_hosts)]]), turn.choose((False, True)))
 
 
 async def open_few_ports(turn: Turn, hosts: list[Host], ports: list[int]) -> None:

@@ -37,6 +37,7 @@ def write_settings(host: Host) -> None:
         http.listen = ["unix:{folder}/http.sock"]
         dns = {{ name_links = false, ttl = "{settings.ttl}s" }}
         coord.session_timeout = "{settings.session}s"
+        checks.keep_flapping_out = "{settings.kept_out}s"
         command = [{{ name = "restart", run = ["{PROGRAM}", "restart", "{{service}}"], params = {{ service = "[a-z]+" }}, recovery = "{RECOVERY}s" }}]
         """
     if not world.has("invited"):
@@ -47,7 +48,8 @@ def write_settings(host: Host) -> None:
     if world.has("asked") and host not in site.servers and not any(host in source.followers for source in site.sources):
         text += 'catalog.follow = "asked"\n'
     if world.has("virtual") or world.has("connections"):
-        text += f"connections = {{ virtual = true, close_dead = {json.dumps(world.has('connections'))} }}\n"
+        close_hung = settings.hung * world.has("close-hung")
+        text += f'connections = {{ virtual = true, close_dead = {json.dumps(world.has("connections"))}, close_hung = "{close_hung}s" }}\n'
     if world.has("balancer") and host in site.client_hosts:
         (folder / "upstreams.mustache").write_text(UPSTREAMS)
         text += (f'sink = [{{ name = "edge", kind = "template", services = ["*"], template = "{folder}/upstreams.mustache", into = "{folder}/upstreams", '
@@ -145,7 +147,8 @@ def start_clients(site: Site, service: str) -> None:
     example = next(instance for instance in world.instances if instance.service == service)
     ways = ["dns", *(way for way in ("virtual", "balancer", "kept") if world.has(way)), *["connection"] * world.has("connections")]
     for host in site.client_hosts:
-        for way in ["dns"] if example.check == "role" else world.chance.sample(ways, min(len(ways), 3 if service == "web" else 2)):
+        for way in ([way for way in ways if way != "balancer"] if example.check == "role"
+                    else world.chance.sample(ways, min(len(ways), 3 if service == "web" else 2))):
             if way != "kept" or service == "web":
                 world.simulator.spawn(Client(host, way, service, example.port, example.check == "role").run())
 

@@ -10,6 +10,8 @@ from steps import KINDS
 
 LONG_RUN = 1000  # seeds
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+# The last ones are rows and columns of the table of times, in which a request has failed.
+SITUATIONS = {"a lock was taken", "a drain waited for the core", "coreless by dns", "unreachable by virtual", "frozen by connection", "role by connection"}
 
 # The problems of `roster status` that no history can have, by the reason.
 OUT_OF_REACH = {
@@ -34,5 +36,5 @@ def list_problems() -> list[str]:
 def list_goals() -> set[str]:
     excused = " ".join(OUT_OF_REACH.values()).split()
     return ({f"step {kind}" for kind in KINDS} | {f"command {command} {manner}" for command in COMMANDS for manner in MANNERS}
-            | {f"problem {name}" for name in list_problems() if name not in excused} | {"a lock was taken"}
+            | {f"problem {name}" for name in list_problems() if name not in excused} | SITUATIONS
             | {f"features {one} and {other}" for one, other in itertools.combinations(sorted(FEATURES), 2)})

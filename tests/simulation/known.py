@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, LOST_WRITE, NO_ALERT, REPEATED_ALERT, TWO_PRIMARIES, UNTRUE, Violation
+from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, LOST_WRITE, NO_ALERT, TWO_PRIMARIES, UNTRUE, Violation
 
 
 class Known(NamedTuple):
@@ -14,21 +14,6 @@ class Known(NamedTuple):
 OUTAGES = {LONG_OUTAGE, LOST_REQUEST, GREEN_OUTAGE, NO_ALERT}
 STAYS_HELD = "An instance that was deregistered without the core, or after a backup that is restored, is held (issue 71)."
 KNOWN = [
-    Known("Without the core, a host keeps a dead instance in its answers (issue 70).", {LONG_OUTAGE, LOST_REQUEST, UNTRUE}, {"no core", "has target"}),
-    Known("`roster drain` returns while pooled connections are in use (issue 70).", {LOST_REQUEST}, {"way:connection"}),
-    Known("A client's host whose agent was stopped stands under ON PURPOSE without an end (issue 70).", {GREEN_OUTAGE, NO_ALERT},
-          {"event:agent", "step:agent_stopped"}),
-    Known("When all clocks step together, every host is said to differ from the core (issue 70).", {FALSE_ALARM}, {"step:clock_steps", "problem:clock_wrong"}),
-    Known("An instance behind a firewall that resets stays in virtual addresses, in silence (issue 70).", OUTAGES, {"event:unreachable", "reset"}),
-    Known("A clone takes the name, the traffic and the jobs of its original (issue 70).", OUTAGES | {UNTRUE, FALSE_ALARM}, {"a clone runs"}),
-    Known("A host that has given up a held instance does not name its service while the master still holds it (issue 70).", {GREEN_OUTAGE, NO_ALERT},
-          {"event:down", "may be held"}),
-    Known("An instance that flaps raises no alert, or many (issue 70).", {NO_ALERT, REPEATED_ALERT}, {"step:program_flaps"}),
-    Known("With dns-none-healthy, a service whose instances all fail is said to work (issue 70).", {UNTRUE}, {"none-healthy"}),
-    Known("A service without a primary is said to work (issue 70).", {UNTRUE}, {"no primary"}),
-    Known("After a restore, a service that is younger than the backup loses its virtual address (issue 70).", OUTAGES,
-          {"a backup was restored", "added service", "virtual name", "no target"}),
-    Known("The gate counts an instance that clients cannot reach (issue 70).", {LOST_REQUEST}, {"hurt by a drain", "has target"}),
     Known("A source that suddenly lists nothing empties the answers, in silence (issue 71).", OUTAGES | {UNTRUE}, {"step:source_empty", "has source"}),
     Known("A server that cannot reach the leader loses its instances and its answers go stale, though it reaches a third one (issue 71).",
           OUTAGES | {UNTRUE}, {"servers apart"}),
@@ -49,12 +34,6 @@ KNOWN = [
 
 # The same issues name these faults too. They need neither systemd nor a real kernel, but no step causes them, or no rule notices them.
 UNDETECTED = [
-    "Open connections hang at a frozen program (issue 70).",
-    "`roster drain` is refused without a majority (issue 70).",
-    "A virtual name cannot have a tag (issue 70).",
-    "A program that has died of a new key of `roster run --env` is only deregistered (issue 70).",
-    "A revoked host says only that the core is unreachable (issue 70).",
-    "One fault raises an alert for each client's host (issue 70).",
     "After a restore, instances that are younger than the backup leave the answers (issue 71).",
     "One entry of the tree can end all agents (issue 71).",
     "A site whose link is down ignores the --until of another site's drain (issue 72).",

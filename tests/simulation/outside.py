@@ -150,7 +150,7 @@ class Engine(Source):
         return f'containers.socket = "{self.place["path"]}"\n'
 
     def read_clock(self) -> float:
-        return EPOCH + self.world.now + self.host.clock_error
+        return EPOCH + self.world.now + self.host.clock_error + self.host.site.clock_error
 
     def describe(self, instances: list[Instance]) -> dict[str, Any]:
         time = datetime.datetime.fromtimestamp(self.read_clock(), datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")

@@ -8,7 +8,7 @@ from guarantees import Settings
 
 # fleet.py sets each feature up.
 FEATURES = ("virtual", "connections", "balancer", "kept", "primary", "expect", "alerts", "asked", "invited", "locks", "containers", "kubernetes",
-            "consul", "failover", "files", "none-healthy", "many-services")
+            "consul", "failover", "files", "none-healthy", "many-services", "close-hung", "keep-out")
 # Operators go on with this work while something is broken.
 ROUTINE = ("register", "drain", "job", "push", "restart_agents")
 
@@ -69,5 +69,6 @@ def make_plan(seed: int, needs: dict[str, set[str]]) -> Plan:
     weights = {kind: 3 if "sites" in needed else 2 if needed else 1 for kind, needed in needs.items() if not needed or needed & present}
     kinds = chance.choices(list(weights), list(weights.values()), k=chance.randint(2, 8))
     steps = choose_steps(chance, kinds)
-    settings = Settings(check=chance.choice((2, 4)), session=chance.choice((10, 10, 6)), ttl=chance.choice((1, 1, 3)), wait=1.2, alerts_after=10)
+    settings = Settings(check=chance.choice((2, 4)), session=chance.choice((10, 10, 6)), ttl=chance.choice((1, 1, 3)), wait=1.2, alerts_after=10,
+                        kept_out=60 * ("keep-out" in features))
     return Plan(seed, sites, features, settings, steps)

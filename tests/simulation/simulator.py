@@ -19,6 +19,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, NamedTuple
 
 PATIENCE = 60 * float(os.environ.get("TEST_PATIENCE") or 1)  # real seconds for one reply
+REFUSED, RESET = "Connection refused", "Connection reset by peer"
 
 
 class Crash(Exception):

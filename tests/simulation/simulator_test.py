@@ -3,6 +3,7 @@
 
 import argparse
 import asyncio
+import itertools
 import os
 import pathlib
 import runpy
@@ -12,16 +13,19 @@ import unittest
 from unittest import mock
 
 import cases
+import commands
 import faults
 import fleet
 import goals
 import outage_judge
 import sites
+from comparisons import read_addresses
 from guarantees import Settings
 from history import CRASH, Outcome, play
 from plan import FEATURES, Plan, Step
 from search import list_new, list_seeds, plan_seed, shrink, tell_failure
 from steps import KINDS
+from world import Instance
 
 PROGRAM = os.environ["FLEET_SIMULATOR"]
 SIMULATE = pathlib.Path(__file__).resolve().parents[1] / "simulate"
@@ -41,6 +45,11 @@ def only(module, is_wanted):
 
 def always(manner):
     return mock.patch("commands.MANNERS", {manner: 1})
+
+
+def find_instances(turn, service):
+    """Those on the first hosts come first. The first host is a server, and the last one has clients."""
+    return sorted((instance for instance in turn.world.instances if instance.service == service), key=lambda instance: instance.host.name)
 
 
 def list_children(pid):
@@ -112,6 +121,16 @@ class Mended(unittest.TestCase):
         outcome = play(plan, PROGRAM)
         self.assertEqual(outcome.violations, [], "\n".join(outcome.story))
         self.assertLessEqual(set(reached), outcome.reached)
+        return outcome.story
+
+    def assert_script_holds(self, script, lasts, *reached, hosts=3, features=(), **settings):
+        """Plays one step in a site with one server."""
+        plan = make(("script", 1, lasts, 0), sites=((hosts, 1),), features=features)
+        with mock.patch.dict(KINDS, script=script), always("once"):
+            return self.assert_holds(plan._replace(settings=plan.settings._replace(**settings)), *reached)
+
+    def assert_told(self, story, words, times=1):
+        self.assertEqual(sum(words in line for line in story), times, "\n".join(story))
 
     def test_a_host_that_imports_instances_can_join(self):
         self.assert_holds(make(features=["invited", "kubernetes", "consul"]))
@@ -192,6 +211,116 @@ class Mended(unittest.TestCase):
 
     def test_a_connection_to_a_lost_site_is_closed(self):
         self.assert_holds(make(("wan_cut", 30, 70, 0), sites=((1, 1), (1, 1)), features=["failover", "connections"]), "step wan_cut")
+
+    def test_an_instance_that_refuses_is_left_out_has_one_alert_and_does_not_count_for_the_gate(self):
+        async def script(turn):
+            blocked, other = find_instances(turn, "api")
+            blocking = turn.world.simulator.spawn(faults.block_port(turn, blocked, turn.world.hosts, does_reset=True))
+            await asyncio.sleep(40)
+            await commands.work_drained(turn, [other], other.host, other.id)
+            await blocking
+
+        story = self.assert_script_holds(script, 55, "unreachable by virtual", hosts=4, features=["virtual", "alerts"])
+
+        self.assert_told(story, "found host")
+        self.assert_told(story, "would have no instance left")
+
+    def test_hosts_without_the_core_leave_out_an_instance_that_has_ended(self):
+        async def script(turn):
+            await asyncio.gather(faults.cut_power(turn, turn.site.servers), faults.change_program(turn, "ended", "ends", find_instances(turn, "web")[1:2]))
+
+        self.assert_script_holds(script, 45, "coreless by dns", features=["balancer"])
+
+    def test_a_drain_without_the_core_works_on_its_host_and_is_published_later(self):
+        async def script(turn):
+            turn.world.simulator.spawn(faults.cut_power(turn, turn.site.servers))
+            await asyncio.sleep(25)
+            instance = find_instances(turn, "web")[-1]
+            await commands.work_drained(turn, [instance], instance.host, instance.id)
+
+        self.assert_script_holds(script, 35, "a drain waited for the core", hosts=2)
+
+    @mock.patch("clients.POOL_LIFETIMES", [1e6])
+    def test_connections_to_a_frozen_program_are_closed_but_not_in_a_pause(self):
+        async def script(turn):
+            with turn.world.fault("returned", {"web"}):
+                for seconds, instance in itertools.product((9, 22), find_instances(turn, "web")):
+                    instance.change(state="hung")
+                    await asyncio.sleep(seconds)
+                    instance.change(state="serving")
+                    await asyncio.sleep(21)
+
+        self.assert_script_holds(script, 1, "frozen by connection", hosts=2, features=["connections", "close-hung"])
+
+    def test_connections_follow_the_primary_and_its_absence_is_reported(self):
+        async def script(turn):
+            await faults.role_changes(turn)
+            await asyncio.sleep(10)
+            await faults.change_program(turn, "ended", "ends", [instance for instance in find_instances(turn, "db") if instance.is_primary])
+
+        self.assert_script_holds(script, 35, "role by connection", "problem role_unclear", hosts=2, features=["primary", "virtual", "connections"])
+
+    def test_a_drain_names_pooled_connections_or_waits_for_them(self):
+        async def script(turn):
+            for instance in find_instances(turn, "web"):
+                await commands.work_drained(turn, [instance], instance.host, instance.id)
+                await asyncio.sleep(25)
+
+        for lifetime, flags, is_warned in ((1e6, [], True), (20, ["--connections"], False)):
+            with self.subTest(flags), mock.patch("clients.POOL_LIFETIMES", [lifetime]), mock.patch("commands.DRAIN_FLAGS", [flags]):
+                story = self.assert_script_holds(script, 3, hosts=2, features=["connections"])
+                self.assertEqual(any("may lose requests" in line for line in story), is_warned)
+
+    def test_an_instance_that_flaps_has_one_alert_and_is_kept_out_while_another_one_serves(self):
+        async def script(turn):
+            flapping, other = find_instances(turn, "web")
+            with turn.world.fault("returned", {"web"}):
+                for state in ["failing", "serving"] * 5:
+                    flapping.change(state=state)
+                    await asyncio.sleep(3)
+                turn.world.compare("the answer", await read_addresses(other.host, "web.service"), [other.host.address])
+                other.change(state="ended")
+                await asyncio.sleep(4)
+                turn.world.compare("the answer", await read_addresses(other.host, "web.service"), [flapping.host.address])
+                other.change(state="serving")
+
+        self.assert_told(self.assert_script_holds(script, 1, hosts=2, features=["alerts"], kept_out=60), "found service web: flapping")
+
+    def test_a_clone_stays_outside_while_its_original_reboots(self):
+        async def script(turn):
+            cloning = turn.world.simulator.spawn(faults.clone(turn))
+            await asyncio.sleep(8)
+            await faults.cut_power(turn, turn.site.hosts[1:2])
+            await cloning
+
+        with mock.patch("faults.members", lambda turn: turn.site.hosts[1:2]):
+            self.assert_script_holds(script, 35, "problem host_cloned")
+
+    def test_a_host_says_that_it_was_revoked_and_others_that_its_agent_was_stopped(self):
+        async def script(turn):
+            await commands.revoke(turn)
+            await asyncio.sleep(25)
+            await faults.agent_stopped(turn)
+
+        with mock.patch("faults.members", lambda turn: turn.site.hosts[1:]):
+            self.assert_script_holds(script, 45, "problem host_revoked", "problem agent_stopped", hosts=2, features=["invited", "alerts"])
+
+    def test_no_host_is_wrong_when_all_clocks_step(self):
+        self.assert_told(self.assert_script_holds(lambda turn: faults.step_clock(turn, turn.site, 3600), 40), "clock", times=1)
+
+    def test_a_service_keeps_its_virtual_address_after_the_restore_of_an_older_backup(self):
+        async def script(turn):
+            restoring = turn.world.simulator.spawn(commands.restore(turn))
+            await asyncio.sleep(2)
+            for service in ("new", "far"):  # The master would number them in the other order.
+                instance = Instance(turn.site.hosts[-1], service, fleet.PORTS[service], "tcp")
+                instance.change(is_registered=True)
+                await fleet.register(instance)
+                fleet.start_clients(turn.site, service)
+                await asyncio.sleep(3)
+            await restoring
+
+        self.assert_script_holds(script, 15, "command snapshot restore once", hosts=2, features=["virtual"])
 
 
 class Command(unittest.TestCase):

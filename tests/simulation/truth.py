@@ -5,7 +5,8 @@ import math
 from collections.abc import Callable, Iterable
 
 from guarantees import is_seen
-from outage_judge import Fault, Request
+from outage_judge import FLAPPING_LASTS, Fault, Request
+from simulator import REFUSED, RESET
 from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
 
 
@@ -50,6 +51,11 @@ def is_cut_off(host: Host) -> bool:
     majority = find_majority(host.site)
     port = PEER_PORT if host in host.site.servers else CORE_PORT
     return not host.has_agent or bool(majority) and not any(reaches(host, server, port) or reaches(server, host, port) for server in majority)
+
+
+def is_coreless(host: Host) -> bool:
+    """Whether it is certainly without the core."""
+    return is_cut_off(host) or not may_have_majority(host.site)
 
 
 def note_cores(world: World) -> None:
@@ -127,10 +133,30 @@ def is_expected(instance: Instance, client: Host) -> bool:
             and all(host.is_member and not host.has_left for host in publishers(instance)))
 
 
+def may_be_kept_out(instance: Instance) -> bool:
+    """Whether it may have flapped lately, on a host with `keep_flapping_out`."""
+    world, kept_out = instance.host.world, instance.host.world.plan.settings.kept_out
+    failures = [at for at, state in instance.states if state != "serving"]
+    return bool(kept_out) and len(failures) > 2 and world.now < failures[-1] + kept_out + FLAPPING_LASTS
+
+
+def may_be_reset(instance: Instance | None, client: Host, opened: float) -> bool:
+    """Whether the program, the network or Roster has had a reason to end a connection that was opened then."""
+    world, settings = client.world, client.world.plan.settings
+    if not instance or world.rules or max(world.rules_changed, client.changed, instance.host.changed) > opened - settings.session:
+        return True
+    if instance.check == "role":  # It may have lost its tag, or its place in the answers.
+        is_steady = has_core(instance.host) and opened > max(find_recovery(client, instance.host), find_age(instance))
+        return not (is_steady and is_expected(instance, client) and instance.host.site is client.site)
+    has_hung = (instance.has_been({"hung"}, opened - settings.session, world.now - settings.hung)
+                and (instance.has_been({"hung"}, world.now - settings.time("ill", "status")) or not is_published(instance)))
+    return instance.has_been({"ended", "local"}, opened) or has_hung and world.has("close-hung")
+
+
 def find_defect(instance: Instance, client: Host) -> str:
     """Returns why a request to this instance fails, as a row of the table of times; empty if it should work."""
     host = instance.host
-    is_followed = is_published(instance) if instance.source else not is_cut_off(host)
+    is_followed = is_published(instance) if instance.source else host is client or not is_cut_off(host)
     if host.site is not client.site and not are_connected(host.site, client.site):
         if are_connected(host.site, client.site, any):
             return "unchecked"
@@ -207,36 +233,36 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     if any(instance.host.site is not site for instance in living + ([target] if target else [])):
         recovery = max(recovery, *(each.links_changed + world.plan.settings.time("site", "virtual") for each in world.sites))
     event = find_event(request, client, peer, concerned, bool(living))
+    if target and not has_core(client) and target.host is not client and event != "agent":
+        is_noticed = not reaches(client, target.host, target.port) or target.state in ("ended", "local") or target.host.address != peer[0]
+        if is_noticed and is_coreless(client) and target.host.site is site and not any(map(loses_packets, (client, target.host))):
+            event = "coreless"
+        else:
+            living = []
     if request.way == "balancer" and (client.do_programs_fail or not client.free_bytes) and is_seen(event, request.way):
         event = "setup" if client.do_programs_fail else "host"
     if event in ("unreachable", "source") and target:
         living = [instance for instance in living if instance.host.site is target.host.site]
     if target and event != "returned":
         since = max(target.changed, target.host.changed, target.host.recovered + world.plan.settings.time("returned", "virtual"),
-                    min((find_age(instance) for instance in living), default=since))
-    if event == "unreachable":
-        if target.first_missed.get(client, -1) < max(target.changed, target.host.changed, client.changed, *(each.links_changed for each in world.sites)):
-            target.first_missed[client] = request.ended
-        since = max(since, target.first_missed[client])
+                    min((find_age(instance, event) for instance in living), default=since))
+    if event in ("unreachable", "coreless"):
+        since = max(since, note_miss(request, client, target))
     since = max(since, recovery)
     if event == "role" and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored)):
         since = target.changed if client is not target.host else since  # Nothing excuses that a host gives back a role which it has seen end.
     is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
     on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned)) or any(world.now < each.host.job_until for each in concerned)
     is_young = not world.has("expect") and event in ("down", "lost")
-    facts = {"no core"} if not has_core(client) or (target and event != "site" and not find_majority(target.host.site)) else set()
-    facts |= {"has target" if target else "no target"}
+    facts = {"has target" if target else "no target", *["no core"] * (not has_core(client))}
     facts |= {"other site"} if any(instance.host.site is not site for instance in ([target] if target else living)) else set()
     facts |= {"external instances"} if target and any(each.host not in each.host.site.hosts for each in world.instances
                                                      if each.host.site is target.host.site and each.source) else set()
-    facts |= {"may be held"} if any(each.state == "serving" and each.host.is_up and not is_published(each) for each in concerned) else set()
     facts |= {"has source"} if any(instance.source for instance in concerned) else set()
-    facts |= {"reset"} if target and any(rule.resets and blocks(rule, client, target.host, target.port) for rule in world.rules) else set()
-    facts |= {"added service"} if request.service == "new" else set()
-    facts |= {"virtual name"} if request.way in ("virtual", "connection") else set()
     facts |= {"hurt by a drain"} if is_hurt else set()
     facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
     told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()
+    told_by |= {target.host.node} if target and event == "unreachable" else set()
     told_by |= {host.node for instance in concerned if instance.source for host in publishers(instance)}
     told_by |= {each.name for each in world.sites if any(instance.host.site is each is not site for instance in concerned)}
     if event == "ill" and request.way == "connection":  # The instance has left the answers, so only its own site has a problem.
@@ -247,6 +273,19 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
         sections=("Wrong", *(["OnPurpose"] if on_purpose and event != "agent" else []), *(["Notices"] if is_young else [])),
         can_alert=world.has("alerts") and world.now > find_recovery(*site.servers) and len(find_majority(site)) == len(site.servers),
         site=site.name, facts=world.facts() | facts)
+
+
+def note_miss(request: Request, client: Host, target: Instance) -> float:
+    """Returns since when the client's host can know that its programs fail to connect: since one has waited, or the second was refused."""
+    changed = max(target.changed, target.host.changed, client.changed, *(each.links_changed for each in client.world.sites))
+    if target.first_missed.get(client, -1) > changed:
+        return target.first_missed[client]
+    is_refused = request.error.endswith(REFUSED)
+    if target.refused.get(client, -1) > max(changed, request.ended - 55) if is_refused else not request.error.endswith(RESET):
+        target.first_missed[client] = request.ended
+    if is_refused:
+        target.refused[client] = request.ended
+    return request.ended
 
 
 def is_hurt_by_drain(request: Request, client: Host, target: Instance | None, concerned: list[Instance]) -> bool:
@@ -261,10 +300,11 @@ def is_hurt_by_drain(request: Request, client: Host, target: Instance | None, co
             and any(instance.is_drained and (instance.stopped_on_purpose or 0) > noticed for instance in within_reach))
 
 
-def find_age(instance: Instance) -> float:
-    """Returns since when Roster must know that the instance lives."""
-    changed = max(instance.changed, instance.host.changed, *(host.changed for host in publishers(instance)))
-    return changed + instance.host.world.plan.settings.time("returned", "virtual")
+def find_age(instance: Instance, event: str = "") -> float:
+    """Returns since when Roster must know that the instance lives. The time of the row "role" includes the check that finds a new primary."""
+    changed = max(instance.changed_but_for_role if event == "role" else instance.changed, instance.host.changed,
+                  *(host.changed for host in publishers(instance)))
+    return max(instance.changed, changed + instance.host.world.plan.settings.time("returned", "virtual"))
 
 
 def find_event(request: Request, client: Host, peer: tuple[str, int] | None, concerned: list[Instance], has_instance: bool) -> str:
@@ -275,6 +315,8 @@ def find_event(request: Request, client: Host, peer: tuple[str, int] | None, con
         return "unchecked"
     if target and target.source and request.way == "connection" and find_defect(target, client) == "ill":
         return "unchecked"  # To Kubernetes, a pod that is not ready is not a problem.
+    if target and world.has("close-hung") and (target.state, target.check, find_defect(target, client)) == ("hung", "http", "ill"):
+        return "frozen" if target.host.site is client.site and has_core(client) else "ill"
     if target:
         return "lost" if target.host.address != peer[0] else find_defect(target, client) or "returned"
     if has_instance:

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import dataclasses
+import itertools
 import json
 import math
 import pathlib
@@ -28,6 +29,7 @@ class Site:
         self.client_hosts: list[Host] = []
         self.sources: list[Any] = []  # of outside.py
         self.addresses = (f"10.0.{number}.{last}" for last in range(1, 255))
+        self.clock_error = 0  # that all its hosts share
         self.has_stand_by = False  # One of its servers may have no vote.
         self.core_changed = 0.0  # when something last happened to a server
         self.without_core: Fault | None = None
@@ -82,7 +84,7 @@ class Host:
     def apply(self) -> None:
         """Tells the simulator what has changed."""
         self.world.simulator.call("host", host=self.name, address=self.address, is_on=self.is_on, is_frozen=self.is_frozen,
-                                  clock_error=self.clock_error, free_bytes=self.free_bytes)
+                                  clock_error=self.clock_error + self.site.clock_error, free_bytes=self.free_bytes)
         for instance in self.instances:
             instance.apply()
         for _, port, listener in self.quiet_services:
@@ -191,7 +193,10 @@ class Instance:
         self.changed = host.world.now
         self.served: dict[Host, float] = {}  # when it has last served a client of each host
         self.left_out: dict[Host, float] = {}  # when the name of its role last lacked it on each host
-        self.first_missed: dict[Host, float] = {}  # when the clients of each host have begun to fail at it
+        self.first_missed: dict[Host, float] = {}  # since when each host can know that its clients fail at it
+        self.refused: dict[Host, float] = {}  # when it has last refused a client of each host
+        self.states = [(-math.inf, self.state)]  # with the time at which each has begun
+        self.changed_but_for_role = self.changed
         self.listener = host.world.simulator.add_receiver(lambda *_: None)
         host.world.instances.append(self)
         host.world.by_address[host.address, port] = self
@@ -209,10 +214,17 @@ class Instance:
         if self.source:
             self.source.update()
 
+    def has_been(self, states: set[str], begun: float, ended: float = math.inf) -> bool:
+        """Whether it has had one of these states at some moment of this time."""
+        return any(state in states and start <= ended and end >= begun for (start, state), (end, _) in itertools.pairwise([*self.states, (math.inf, "")]))
+
     def change(self, **values: Any) -> None:
         if "state" in values and "local" in (self.state, values["state"]):
             self.host.world.simulator.call("close", id=self.listener)
         vars(self).update(values, changed=self.host.world.now)
+        self.states += [(self.changed, self.state)] * ("state" in values)
+        if "is_primary" not in values:
+            self.changed_but_for_role = self.changed
         self.host.world.tell(f"{self.id} on {self.host.name}: " + ", ".join(f"{name} = {value}" for name, value in values.items()))
         self.apply()
 
@@ -240,6 +252,7 @@ class World:
         self.instances: list[Instance] = []
         self.by_address: dict[tuple[str, int], Instance] = {}  # also by former addresses
         self.rules: list[Rule] = []
+        self.rules_changed = -math.inf
         self.commands: list[tuple[Host, Process]] = []  # that run now
         self.programs: dict[str, Callable[[Host, list[str], str], Awaitable[Result]]] = {}  # that agents start, by their first argument
         self.steps: list[tuple[str, Fault]] = []  # the kind and the time of each step so far
@@ -286,7 +299,7 @@ class World:
         self.on_touch()
 
     def set_rules(self, rules: list[Rule]) -> None:
-        self.rules = rules
+        self.rules, self.rules_changed = rules, self.now
         self.simulator.call("rules", rules=[vars(rule) for rule in rules])
 
     @contextlib.contextmanager

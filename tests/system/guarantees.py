@@ -20,13 +20,15 @@ TABLE = read_table()
 
 
 class Settings(NamedTuple):
-    """In seconds. The manual explains the first four."""
+    """In seconds. The manual explains the first five."""
 
     check: float
     session: float = 10
     ttl: float = 1
     wait: float = 5.2
+    hung: float = 10
     alerts_after: float = 30
+    kept_out: float = 0  # `keep_flapping_out`
     patience: float = 1  # stretches all times, on a machine that is slow
 
     def time(self, event: str, column: str) -> float:

@@ -14,12 +14,13 @@ from typing import Any, NamedTuple
 from guarantees import Settings, is_seen
 
 LONG_OUTAGE, LOST_REQUEST, GREEN_OUTAGE, NO_ALERT = "outage that was too long", "request lost in planned work", "outage that was green", "missing alert"
-REPEATED_ALERT = "alert that ended too early"
+REPEATED_ALERT, DOUBLE_ALERT = "alert that ended too early", "two alerts for one fault"
 FALSE_ALARM, LOST_WRITE, TWO_OWNERS, TWO_PRIMARIES, UNTRUE = "false alarm", "lost write", "two owners", "two primaries in silence", "untrue result"
 NO_ADDRESS = "no address"  # the error of a request whose lookup was empty
 ANY = "any value"  # A restored backup writes it.
 COPY_TIME = 2.0  # until a host that has the core shows a write
 ALERT_GAP = 15.0  # Failures that come again within this time are one matter for an operator.
+FLAPPING_LASTS = 120.0  # after the last failure, or after the instance was kept out
 
 Facts = frozenset[str]  # The circumstances of a record. Records that differ in them are never merged into one violation.
 
@@ -127,7 +128,7 @@ class Violation(NamedTuple):
 
 
 def judge(history: History) -> list[Violation]:
-    rules = long_outages, green_outages, missing_alerts, repeated_alerts, false_alarms, lost_writes, two_owners, two_primaries, untrue_results
+    rules = long_outages, green_outages, missing_alerts, repeated_alerts, double_alerts, false_alarms, lost_writes, two_owners, two_primaries, untrue_results
     return sorted((violation for rule in rules for violation in rule(history)), key=lambda violation: violation.at)
 
 
@@ -261,6 +262,19 @@ def repeated_alerts(history: History) -> Iterator[Violation]:
         has_ended.discard(key)
 
 
+def double_alerts(history: History) -> Iterator[Violation]:
+    """However many hosts cannot reach the instances of one host, that has one alert, and a second one only if a service goes down."""
+    open_: dict[tuple[str, str], object] = {}
+    for alert in history.alerts:
+        finding = alert.finding
+        open_.pop((alert.site, finding.get("id")), None)
+        if finding["state"] == "found" and finding.get("kind") == "instance_unreachable":
+            matter = alert.site, finding.get("host"), finding.get("down")
+            if matter in open_.values():
+                yield Violation(DOUBLE_ALERT, 1, f"{finding['id']}: {finding.get('cause')}", alert.at, alert.facts)
+            open_[alert.site, finding["id"]] = matter
+
+
 # --- Every problem and every alert names a real fault -----------------------------------------------------------------------------
 
 
@@ -270,21 +284,23 @@ def false_alarms(history: History) -> Iterator[Violation]:
     failing = [Fault(outage[-1].event, outage[0].begun - history.gap, outage[-1].ended, {outage[0].service})
                for outage in outages(seen_failures(history), history.gap)]
 
-    def is_true(at: float, names: set[str], faults: list[Fault]) -> bool:
-        return any(fault.begun <= at <= fault.ended + settings.time(fault.event, "status") and (fault.names is None or not names or names & fault.names)
-                   for fault in faults)
+    def is_true(at: float, problem: str, names: set[str], faults: list[Fault]) -> bool:
+        lingers = FLAPPING_LASTS + settings.kept_out if problem == "flapping" else 0
+        return any(fault.begun <= at <= fault.ended + settings.time(fault.event, "status") + lingers
+                   and (fault.names is None or not names or names & fault.names) for fault in faults)
 
     found: dict[object, Violation] = {}
     for status in history.statuses:
         for line in status.overview["Wrong"] if status.overview else []:
             names = {line["Name"], line.get("Host", ""), "core" if line["Kind"] == "core" else ""} - {""}
-            if not is_true(status.at, names, history.faults + failing):
-                problem = line.get("Problem") or line.get("Finding") or line["Kind"]
+            problem = line.get("Problem") or line.get("Finding") or line["Kind"]
+            if not is_true(status.at, problem, names, history.faults + failing):
                 evidence, facts = f"{line['Name']}: {describe_status(status, history)}", status.facts | {f"problem:{problem}", f"name:{line['Name']}"}
                 found.setdefault((line["Name"], facts), Violation(FALSE_ALARM, 1, evidence, status.at, facts))
     yield from found.values()
     for alert in history.alerts:
-        if alert.finding["state"] == "found" and not is_true(alert.at, names_in(alert), history.faults + (failing if history.faults else [])):
+        faults = history.faults + (failing if history.faults else [])
+        if alert.finding["state"] == "found" and not is_true(alert.at, alert.finding.get("kind"), names_in(alert), faults):
             finding = {key: value for key, value in alert.finding.items() if key != "evidence"}
             yield Violation(FALSE_ALARM, 1, f"alert at {alert.at - history.begun:.1f} s: {json.dumps(finding)}", alert.at,
                             alert.facts | {f"problem:{finding.get('kind')}", f"name:{finding.get('service')}"})

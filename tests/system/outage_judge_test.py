@@ -142,6 +142,15 @@ class Alerts(unittest.TestCase):
         self.assertEqual(verdict(faults=[lasting, Fault("lost", 40, 60, {"host2"})], alerts=alerts), [])
         self.assertEqual(verdict(faults=[Fault("host", 10, 45, {"host2"}), Fault("host", 55, 100, {"host2"})], alerts=alerts), [])
 
+    def test_an_unreachable_host_has_one_alert_at_a_time(self):
+        def judge(**second):
+            first = {"id": "a", "state": "found", "kind": "instance_unreachable", "host": "host2"}
+            alerts = [Alert(20, first), Alert(25, first | {"state": second.pop("first", "found")}), Alert(30, first | {"id": "b"} | second)]
+            return verdict(faults=[Fault("unreachable", 0)], alerts=alerts)
+
+        self.assertEqual(judge(), [(rules.DOUBLE_ALERT, 1)])
+        self.assertEqual(judge(host="host3") + judge(down=True) + judge(first="ended"), [])
+
     def test_without_a_master_none_is_due(self):
         self.assertEqual(self.verdict(range(20, 80), can_alert=False), [])
 
@@ -151,6 +160,13 @@ class FalseAlarms(unittest.TestCase):
         for during, expected in ((range(10, 36), []), (range(10, 37), [(rules.FALSE_ALARM, 1)]), ([9], [(rules.FALSE_ALARM, 1)])):
             with self.subTest(during):
                 self.assertEqual(verdict(faults=[Fault("ended", 10, 30)], statuses=says("host1") + says("host2", overview("web"), during)), expected)
+
+    def test_flapping_may_be_reported_for_two_minutes_more(self):
+        for at, expected in ((150, []), (160, [(rules.FALSE_ALARM, 1)] * 2)):
+            shown = overview("web")
+            shown["Wrong"][0]["Problem"] = "flapping"
+            self.assertEqual(verdict(faults=[Fault("ended", 10, 30)], statuses=[Status(at, "host1", shown)],
+                                     alerts=[Alert(at, {"id": "a", "state": "found", "kind": "flapping"})]), expected)
 
     def test_red_is_right_while_clients_fail(self):
         self.assertEqual(verdict(requests=fails("web", range(10, 40)), statuses=says("host1", overview("web"), range(10, 42))), [])
