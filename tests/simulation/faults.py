@@ -377,7 +377,7 @@ async def step_clock(turn: Turn, stepping: Host | Site, seconds: int) -> None:
 
 @step()
 async def clock_steps(turn: Turn) -> None:
-    stepping = turn.choose([turn.choose(members(turn))] * 3 + [turn.site]) if len(turn.site.hosts) > 1 else turn.site
+    stepping = turn.choose(members(turn)) if len(turn.site.hosts) > 1 and turn.chance.random() < 0.7 else turn.site
     await step_clock(turn, stepping, turn.choose((-3600, -90, -5, 5, 90, 3600)))
 
 

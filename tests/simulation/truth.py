@@ -143,7 +143,7 @@ def may_be_kept_out(instance: Instance) -> bool:
 def may_be_reset(instance: Instance | None, client: Host, opened: float) -> bool:
     """Whether the program, the network or Roster has had a reason to end a connection that was opened then."""
     world, settings = client.world, client.world.plan.settings
-    if not instance or world.rules or max(world.rules_changed, client.changed, instance.host.changed) > opened - settings.session:
+    if not instance or not instance.host.is_up or world.rules or max(world.rules_changed, client.changed, instance.host.changed) > opened - settings.session:
         return True
     if instance.check == "role":  # It may have lost its tag, or its place in the answers.
         is_steady = has_core(instance.host) and opened > max(find_recovery(client, instance.host), find_age(instance))
