@@ -73,6 +73,15 @@ bool has_stand_ins(const catalog::ServiceView* service) {
     return std::ranges::any_of(catalog::instances_of(service), has_priority);
 }
 
+// An instance that is kept out for flapping is answered if no other is left.
+bool is_in_reserve(const catalog::Choice& choice, catalog::Question question) {
+    if (choice.rule != catalog::Rule::critical || choice.site != nullptr) return false;
+    question.minds_meta = false;  // Otherwise dns-none-healthy takes any instance.
+    std::vector<catalog::Choice> alone{{.instance = choice.instance}};
+    catalog::select(alone, question);
+    return is_in(alone.front().rule);
+}
+
 InstanceView with_failed_check(InstanceView instance, const char* why) {
     auto record = instance.record.unpack();
     auto& [check, status] = record.checks.emplace_back();
@@ -118,12 +127,14 @@ LocalAnswers::View LocalAnswers::mark_unreachable(const View& service) const {
     std::set<std::string_view, catalog::FoldedOrder> their_tags;
     for (const auto& choice : catalog::select(*service, rules_.question)) {
         const auto& instance = *choice.instance;
-        if (!is_in(choice.rule) || choice.rule == catalog::Rule::stand_by) continue;
+        const bool is_reserve = is_in_reserve(choice, rules_.question);
+        if (!is_reserve && (!is_in(choice.rule) || choice.rule == catalog::Rule::stand_by))
+            continue;
         if (is_among(instance, unreachable_.endpoints)) {
             if (choice.site == nullptr) failing.push_back(&instance);
             continue;
         }
-        best = std::min(best, instance.health);
+        best = std::min(best, is_reserve ? Health::passing : instance.health);
         for (const auto tag : instance.record.tags()) their_tags.insert(tag);
     }
     InstanceEdit edit;

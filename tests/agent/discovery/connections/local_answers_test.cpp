@@ -16,8 +16,11 @@ protected:
         return {{own, "", 1}, {other, "", 2}, {other, "", 3}};
     }
     void list(const std::vector<support::Instance>& instances) {
+        list_view(support::make_service("web", instances));
+    }
+    void list_view(const LocalAnswers::View& service) {
         auto step = std::make_shared<catalog::Publication>(support::publication(1));
-        step->services.push_back({listed, support::make_service("web", instances)});
+        step->services.push_back({listed, service});
         listed = step->services.front().after;
         show(answers.take(step));
     }
@@ -147,6 +150,22 @@ TEST_F(LocalAnswersTest, leaves_unreachable_instances_out_but_never_the_last) {
     answers.clear();
 
     EXPECT_EQ(answered(), (Ports{1, 2, 3}));
+}
+
+TEST_F(LocalAnswersTest, an_instance_that_is_kept_out_for_flapping_replaces_an_unreachable_one) {
+    auto service =
+        *support::make_service("web", {{other, "", 1, {}, Health::critical}, {other, "", 2}});
+    support::change_record(support::edit(service)->front(), [](InstanceRecord& record) {
+        record.checks.resize(1);
+        record.checks[0].definition.id = std::string(flap_check_prefix) + "web-1";
+        record.checks[0].status.health = Health::critical;
+    });
+    list_view(std::make_shared<const catalog::ServiceView>(service));
+    EXPECT_EQ(answered(), Ports{2});
+
+    miss({2}, false);
+
+    EXPECT_EQ(answered(), Ports{1});
 }
 
 TEST_F(LocalAnswersTest, only_a_refusal_takes_the_last_instance_with_a_tag) {
