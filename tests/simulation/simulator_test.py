@@ -286,6 +286,23 @@ class Mended(unittest.TestCase):
 
         self.assert_told(self.assert_script_holds(script, 1, hosts=2, features=["alerts"], kept_out=60), "found service web: flapping")
 
+    def test_an_instance_that_is_kept_out_returns_if_clients_cannot_reach_the_other_one(self):
+        async def script(turn):
+            other, flapping = find_instances(turn, "web")
+            with turn.world.fault("returned", {"web"}):
+                for state in ["failing", "serving"] * 4:
+                    flapping.change(state=state)
+                    await asyncio.sleep(3)
+            await asyncio.gather(fault(turn, other), compare(flapping))
+
+        async def compare(flapping):
+            await asyncio.sleep(25)
+            flapping.host.world.compare("it is answered", flapping.host.address in await read_addresses(flapping.host, "web.service"), True)
+
+        for fault in (lambda turn, other: faults.block_port(turn, other, turn.world.hosts, does_reset=True),
+                      lambda turn, other: faults.cut_power(turn, [other.host])):  # That is the only server.
+            self.assert_script_holds(script, 30, hosts=2, features=["virtual"], kept_out=120)
+
     def test_a_clone_stays_outside_while_its_original_reboots(self):
         async def script(turn):
             cloning = turn.world.simulator.spawn(faults.clone(turn))

@@ -248,12 +248,14 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
                     min((find_age(instance, event) for instance in living), default=since))
     if event in ("unreachable", "coreless"):
         since = max(since, note_miss(request, client, target))
+        if living and all(map(may_be_kept_out, living)):
+            since += world.plan.settings.time(event, "status") if event == "unreachable" else math.inf if request.way == "connection" else 0
     since = max(since, recovery)
     if event == "role" and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored)):
         since = target.changed if client is not target.host else since  # Nothing excuses that a host gives back a role which it has seen end.
     is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
     on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned)) or any(world.now < each.host.job_until for each in concerned)
-    is_young = not world.has("expect") and event in ("down", "lost")
+    is_young = (not world.has("expect") or request.service == "new") and event in ("down", "lost")
     facts = {"has target" if target else "no target", *["no core"] * (not has_core(client))}
     facts |= {"other site"} if any(instance.host.site is not site for instance in ([target] if target else living)) else set()
     facts |= {"external instances"} if target and any(each.host not in each.host.site.hosts for each in world.instances
