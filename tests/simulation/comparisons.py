@@ -150,6 +150,8 @@ async def watch_status(world: World, site: Site) -> None:
     for turn in itertools.count():
         await sleep_until_multiple(world, 4)
         hosts = [host for host in site.hosts if truth.is_settled(host)]
+        for host in hosts:
+            host.has_had_core = True
         if troubled := [host for host in site.hosts if host not in hosts and host.is_up and host.agent and turn % 2]:
             world.simulator.spawn(read_status(troubled[turn // 2 % len(troubled)]))
         do_clients_fail = any(request.site == site.name and request.ended > world.now - world.history.gap for request in world.history.requests[-30:])

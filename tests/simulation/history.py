@@ -73,6 +73,8 @@ async def live(world: World) -> None:
         return world.compare("the setup", f"it is not done after {SETUP_MAX} s", "nothing has failed")
     world.story.clear()
     await asyncio.sleep(truth.find_recovery(*world.hosts) - world.now + 1)
+    for host in world.hosts:
+        host.has_had_core = True
     for site in world.sites:
         instances = " ".join(instance.id for instance in world.instances if instance.host.site is site)
         world.tell(f"the fleet is ready: {site.name} has the servers {' '.join(host.name for host in site.servers)}, and the instances {instances}")

@@ -239,6 +239,8 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
             event = "coreless"
         else:
             living = []
+    if request.way == "balancer" and not has_core(client) and not client.has_had_core:
+        living = []
     if request.way == "balancer" and (client.do_programs_fail or not client.free_bytes) and is_seen(event, request.way):
         event = "setup" if client.do_programs_fail else "host"
     if event in ("unreachable", "source") and target:

@@ -57,6 +57,7 @@ class Host:
         self.is_paused = False  # its agent
         self.has_ended_itself = False  # its agent, without a reason
         self.has_left = False  # Its agent was stopped on purpose.
+        self.has_had_core = False  # for certain, since its agent has started
         self.is_member, self.token = False, ""
         self.is_revoked = False  # for certain
         self.is_taken = False  # by a step, so that no other one changes its power or its agent
@@ -91,7 +92,7 @@ class Host:
             self.world.simulator.call("listen" if self.is_on else "close", id=listener, host=self.name, port=port, responses={"/": ""})
 
     def start_agent(self) -> None:
-        self.has_left = False
+        self.has_left = self.has_had_core = False
         self.agent = Process(self.world.simulator, self.name, ["agent", "--config", str(self.folder / "roster.toml")], {},
                              lambda args, given: self.world.programs[args[1]](self, args[2:], given))
         self.agent.ended.add_done_callback(lambda ended, agent=self.agent: self.supervise(agent, ended.result()))
