@@ -352,7 +352,7 @@ async def clone(turn: Turn) -> None:
                 break
         else:
             if original not in turn.site.servers:  # The clone of a server refuses to start.
-                await compare_problem(original, "host_cloned")
+                await asyncio.gather(compare_problem(original, "host_cloned"), compare_problem(copy, "node_name_taken"))
         if truth.is_settled(original) or (copy.folder / "data/clone").exists():
             await turn.hold()
         copy.power_off()
