@@ -404,10 +404,19 @@ int undrain_site(const Console& console, const DrainOptions& options) {
     return exit_ok;
 }
 
+// For a drain that ends before it has looked at connections.
+int end_early(const Console& console, const DrainOptions& options, int code) {
+    if (options.close && code == exit_late)
+        console.err
+            << "roster drain: no connection was closed, because new clients may still come\n";
+    return code;
+}
+
 // Waits until no new clients come, and then looks at those that are connected.
 int wait_until_unused(const Console& console, const DrainOptions& options) {
     const auto begin = Clock::now();
-    if (const auto failed = wait_for_clients(console, options); failed != exit_ok) return failed;
+    if (const auto failed = wait_for_clients(console, options); failed != exit_ok)
+        return end_early(console, options, failed);
     if (options.stopping && !options.connections && !options.close) return exit_ok;
     console.out << "no more new clients\n" << std::flush;
     auto path = path_of(options);
@@ -434,7 +443,7 @@ int drain(const Console& console, const DrainOptions& options) {
     add_parameter(path, "now", options.now ? "true" : "");
     const auto target = begin_drain(console, options, path);
     if (const auto* failure = std::get_if<ApiFailure>(&target))
-        return complain(console, "drain", *failure);
+        return end_early(console, options, complain(console, "drain", *failure));
     const InterruptNotice notice("drain", describe_lasting_drain(std::get<Target>(target)));
     console.out << "draining " << printable(name_of(std::get<Target>(target))) << "\n"
                 << std::flush;

@@ -164,6 +164,9 @@ int settle_connections(const Console& console, const OpenConnectionsPlan& plan) 
                                              : "no agent sees an open connection\n");
         return exit_ok;
     }
+    if (open.gets_clients && (plan.wait_until || plan.closes))
+        return complain(
+            console, "drain", {exit_late, "its drain may have ended, and " + describe_open(open)});
     if (plan.wait_until || plan.closes)
         return complain(
             console, "drain", {exit_late, "it stays out of service, but " + describe_open(open)});

@@ -221,9 +221,9 @@ Row read_destination(const JsonReader& in) {
     const auto percent = in.number("Percent");
     const auto share = percent == 0 ? "<1%" : std::to_string(percent) + "%";
     return {or_dash(name),
-            in.text("Node"),
-            in.text("ID"),
-            in.text("Address"),
+            or_dash(in.text("Node")),
+            or_dash(in.text("ID")),
+            or_dash(in.text("Address")),
             name.empty()      ? "-"
             : in.flag("Used") ? share
                               : "none",

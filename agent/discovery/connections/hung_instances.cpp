@@ -16,6 +16,13 @@ std::chrono::milliseconds find_failing_interval(const catalog::InstanceView& ins
     return longest;
 }
 
+bool fails_while_drained(const catalog::InstanceView& instance) {
+    return (instance.draining || instance.maintenance) &&
+           std::ranges::any_of(instance.record.checks(), [](const Check& check) {
+               return check.status.health == Health::critical;
+           });
+}
+
 bool has_reachable(const catalog::ServiceView& service,
                    const std::set<host::Endpoint>& unreachable) {
     return std::ranges::any_of(
@@ -27,24 +34,32 @@ bool has_reachable(const catalog::ServiceView& service,
 }  // namespace
 
 void HungInstances::take(const std::vector<bulletins::Finding>& findings, Time now) {
-    const auto before = std::exchange(since_, {});
+    for (auto& [key, hang] : hangs_) hang.has_finding = false;
     for (const auto& finding : findings) {
         if (finding.kind != bulletins::FindingKind::hung || finding.ended_ms != 0) continue;
         const std::tuple key(finding.service, finding.host, finding.instance);
-        since_[key] = before.contains(key) ? before.at(key) : now;
+        hangs_.try_emplace(key, Hang{now}).first->second.has_finding = true;
     }
 }
 
 UnwantedPeers HungInstances::take_due(const AnsweredEndpoints& answered,
                                       const std::set<host::Endpoint>& unreachable,
                                       Time now) {
-    UnwantedPeers due;
-    for (auto& [key, since] : since_) {
+    const auto find = [&answered](const auto& key) {
         const auto& [name, node, id] = key;
-        const auto* const service = answered.find_service(name);
-        const auto found = catalog::instances_of(service).with_id(node, id);
+        return catalog::instances_of(answered.find_service(name)).with_id(node, id);
+    };
+    std::erase_if(hangs_, [&](const auto& one) {
+        return !one.second.has_finding &&
+               std::ranges::none_of(find(one.first), fails_while_drained);
+    });
+    UnwantedPeers due;
+    for (auto& [key, hang] : hangs_) {
+        const auto found = find(key);
         if (found.empty()) continue;
+        const auto* const service = answered.find_service(std::get<0>(key));
         const auto& instance = found.front();
+        auto& since = hang.since;
         if (instance.record.health() != Health::critical) since = now;
         if (now < since + after_ || now < since + 2 * find_failing_interval(instance) ||
             !has_reachable(*service, unreachable))

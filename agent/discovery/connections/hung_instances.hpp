@@ -5,7 +5,8 @@
 // Thread:  agent. Pure: time is an argument.
 // Holds:   the finding must have lasted for `after`, and for two further runs of the failing check.
 //          The instance must be out of the answers, and this host must reach another one. If so many
-//          instances hang that they have one finding, none of them is closed.
+//          instances hang that they have one finding, none of them is closed. A drain ends the
+//          finding, but not the hang.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/discovery/connections/answered.hpp"
@@ -33,9 +34,14 @@ public:
                            Time now);
 
 private:
+    struct Hang {
+        Time since;
+        bool has_finding = true;
+    };
+
     std::chrono::milliseconds after_;
     // By service, node and id.
-    std::map<std::tuple<std::string, std::string, std::string>, Time> since_;
+    std::map<std::tuple<std::string, std::string, std::string>, Hang> hangs_;
 };
 
 }  // namespace agent::connections

@@ -102,7 +102,8 @@ LocalAnswers::add_own(const std::string& name, const View& service, Own& own) co
     const auto serves = [this](const InstanceView* one) {
         return one != nullptr && is_in(judge(*one, rules_.question));
     };
-    const bool may_enter = (service || rules_.follows_all) && !has_stand_ins(service.get());
+    const bool may_enter =
+        !state_.connected && (service || rules_.follows_all) && !has_stand_ins(service.get());
     InstanceEdit edit;
     for (auto at = own.begin(); at != own.end();) {
         const auto& [id, now] = *at;

@@ -12,6 +12,7 @@ namespace agent::connections {
 namespace {
 
 constexpr std::chrono::milliseconds corrections_pace{20};
+constexpr std::chrono::milliseconds refusal_seen_within{500};
 
 // Clients of other hosts may read these answers. So they get no more than the tree would have.
 void keep_first_lines(std::vector<Check>& checks) {
@@ -25,12 +26,18 @@ OutageWatch::OutageWatch(boost::asio::io_context& io, OutageOptions options)
     : options_(std::move(options)),
       loop_(io, "core outage", {.pace = corrections_pace}, [this] { step(); }) {}
 
+void OutageWatch::note_core() {
+    const bool has_core = is_connected_ && std::ranges::count(options_.registrar.problems(),
+                                                              "registration_refused",
+                                                              &Problem::name) == 0;
+    if (std::exchange(has_core_, has_core) == has_core) return;
+    since_ = Clock::now();
+    if (is_correcting_ && !has_core_) note_all();
+    loop_.wake();
+}
+
 void OutageWatch::take(const std::shared_ptr<const catalog::Publication>& publication) {
-    if (std::exchange(has_core_, publication->connected) != publication->connected) {
-        since_ = Clock::now();
-        if (is_correcting_ && !has_core_) note_all();
-        loop_.wake();
-    }
+    if (std::exchange(is_connected_, publication->connected) != publication->connected) note_core();
     options_.show(options_.answers.take(publication));
 }
 
@@ -42,6 +49,7 @@ void OutageWatch::publish(const std::shared_ptr<const Unreachable>& unreachable)
 }
 
 void OutageWatch::note_write(std::string_view path) {
+    loop_.wake_after(refusal_seen_within);
     if (!is_correcting_ || !path.starts_with(services_root)) return;
     const auto name = coord::node_name(path);
     auto service = read_component(coord::node_name(coord::parent_path(path)));
@@ -80,6 +88,8 @@ void OutageWatch::read_own() {
 }
 
 void OutageWatch::step() {
+    note_core();
+    if (is_connected_ && !options_.registrar.settled()) loop_.wake_after(refusal_seen_within);
     const auto due = since_ + (has_core_ ? options_.catches_up : core_is_away_after);
     if (is_correcting_ == has_core_ && Clock::now() < due) {
         loop_.wake_at(due);

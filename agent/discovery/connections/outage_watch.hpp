@@ -4,7 +4,8 @@
 // Fed by:  the catalog's publications, with all sites; the registrar; Unreachable.
 // Read by: the parts that answer, through main::Parts. They get every publication from here.
 // Thread:  agent.
-// Holds:   when the core is back, a correction stays until the catalog agrees, or for `catches_up`.
+// Holds:   a core that refuses the registrar's writes counts as away, but no instance enters then.
+//          When the core is back, a correction stays until the catalog agrees, or for `catches_up`.
 
 #include "agent/base/host/clocks.hpp"
 #include "agent/discovery/connections/local_answers.hpp"
@@ -50,12 +51,14 @@ public:
 private:
     using Clock = std::chrono::steady_clock;
 
+    void note_core();
     void step();
     void note_all();
     void read_own();
 
     const OutageOptions options_;
-    bool has_core_ = false;
+    bool is_connected_ = false;
+    bool has_core_ = false;  // It also takes writes.
     bool is_correcting_ = false;
     Clock::time_point since_ = Clock::now();                 // when `has_core_` last changed
     std::set<std::pair<std::string, std::string>> changed_;  // own instances: service, id

@@ -19,7 +19,11 @@ std::vector<Destination> RedirectionBook::explain(const catalog::ServiceView& se
     std::vector<Destination> all;
     for (const auto& name : find_names(service.name)) {
         if (!names_.contains(name)) continue;
-        for (auto& one : explain_targets(service, rules_, split_name(name).tag)) {
+        const auto tag = split_name(name).tag;
+        auto of_name = explain_targets(service, rules_, tag);
+        if (of_name.empty() && !tag.empty())
+            of_name.push_back({{}, {}, {}, {}, 0, false, "no instance has the tag " + tag});
+        for (auto& one : of_name) {
             one.name = name;
             all.push_back(std::move(one));
         }
@@ -81,6 +85,15 @@ RedirectionBook::Batch RedirectionBook::make_batch(TimePoint now) {
         has_leftovers_ = false;
         batch.how = Writing::everything;
         change_all();
+    }
+    if (batch.how == Writing::missing) gives_up_core_at_ = now + leftovers_stay;
+    if (!current_since_ && gives_up_core_at_ && now >= *gives_up_core_at_) {
+        gives_up_core_at_.reset();
+        for (auto& [name, entry] : entries_) {
+            if (!entry.written || entry.written->any == PortTargets()) continue;
+            entry.written.reset();
+            changed_.insert(name);
+        }
     }
     for (const auto address : std::exchange(freed_, {})) batch.redirections.push_back({address});
     for (const auto& name : std::exchange(changed_, {})) {

@@ -4,7 +4,8 @@
 // Fed by:  Redirector, with publications and with the hook's reports.
 // Thread:  any one; no I/O.
 // Holds:   only services that have changed are written. The saved catalog replaces nothing in
-//          the map, because an earlier run knew more; what changes afterwards does.
+//          the map, because an earlier run knew more; what changes afterwards does. If the core stays
+//          away, the map follows the saved catalog like DNS, but no address loses all its targets.
 
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/connections/hook_report.hpp"
@@ -73,6 +74,7 @@ private:
     std::optional<TimePoint> current_since_;  // the catalog
     std::uint32_t map_ = 0;
     bool has_addresses_ = false;
+    std::optional<TimePoint> gives_up_core_at_;
     bool is_filled_ = false;  // the map has had all names
     bool has_leftovers_ = true;
     bool has_published_ = false;

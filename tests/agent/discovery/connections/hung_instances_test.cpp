@@ -65,6 +65,18 @@ TEST_F(HungInstancesTest, waits_for_two_further_checks) {
     EXPECT_TRUE(is_due(120));
 }
 
+TEST_F(HungInstancesTest, a_drain_does_not_end_the_hang) {
+    serve(Seconds(1));
+    find(bulletins::FindingKind::hung, 0);
+    auto db = *answered.find_service("db");
+    support::edit(db)->front().draining = true;
+    answered.put("db", std::make_shared<const catalog::ServiceView>(db));
+
+    hung.take({}, time(5));
+
+    EXPECT_TRUE(is_due(10));
+}
+
 TEST_F(HungInstancesTest, needs_another_instance_that_this_host_reaches) {
     serve(Seconds(1), Health::critical);
     find(bulletins::FindingKind::hung, 0);

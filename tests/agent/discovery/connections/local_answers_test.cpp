@@ -20,6 +20,7 @@ protected:
     }
     void list_view(const LocalAnswers::View& service) {
         auto step = std::make_shared<catalog::Publication>(support::publication(1));
+        step->connected = is_connected;
         step->services.push_back({listed, service});
         listed = step->services.front().after;
         show(answers.take(step));
@@ -54,6 +55,7 @@ protected:
 
     std::shared_ptr<const catalog::NodeView> own = support::make_node("host1", "10.0.0.1");
     std::shared_ptr<const catalog::NodeView> other = support::make_node("host2", "10.0.0.2");
+    bool is_connected = false;
     LocalAnswers::View listed;
     LocalAnswers::View shown;
     LocalAnswers answers{
@@ -75,6 +77,18 @@ TEST_F(LocalAnswersTest, own_instances_leave_and_come_back) {
 
     EXPECT_EQ(answered(), (Ports{1, 2, 3}));
     EXPECT_TRUE(answers.shows_catalog());
+}
+
+TEST_F(LocalAnswersTest, with_a_core_that_refuses_them_own_instances_only_leave) {
+    is_connected = true;
+    list({{own, "", 1, {}, Health::critical}, {other, "", 2}});
+    know({{own, "", 1}});
+    EXPECT_EQ(answered(), Ports{2});
+
+    list(three());
+    know(std::nullopt);
+
+    EXPECT_EQ(answered(), (Ports{2, 3}));
 }
 
 TEST_F(LocalAnswersTest, a_correction_stays_until_the_catalog_agrees) {
@@ -126,7 +140,8 @@ TEST_F(LocalAnswersTest, an_own_instance_does_not_make_stand_bys_of_the_others) 
 }
 
 TEST_F(LocalAnswersTest, a_service_that_the_catalog_lacks_comes_and_goes) {
-    answers.take(std::make_shared<const catalog::Publication>(support::publication(1)));
+    answers.take(std::make_shared<const catalog::Publication>(
+        catalog::Publication{.synced = true, .exact = true, .services = {}, .nodes = {}}));
     know({{own, "", 1, {"primary"}}});
     EXPECT_EQ(answered(), Ports{1});
     EXPECT_EQ(answered({"primary"}), Ports{});

@@ -69,6 +69,9 @@ TEST_F(RedirectionBookTest, writes_what_changes_after_a_start_without_the_core) 
 
     EXPECT_EQ(batch.how, Writing::changes);
     EXPECT_EQ(batch.redirections, Written{to(first, 81)});
+    now += leftovers_stay;
+    step();
+    EXPECT_EQ(batch.redirections, Written{to(first, 81)}) << "all that the saved catalog has";
 }
 
 TEST_F(RedirectionBookTest, a_name_with_a_tag_follows_its_service) {
