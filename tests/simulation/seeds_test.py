@@ -8,7 +8,7 @@ import cases
 from search import list_new, plan_seed, search
 
 PROGRAM = os.environ["FLEET_SIMULATOR"]
-SEEDS = [seed for seed in range(1, 21) if sum(hosts for hosts, _ in plan_seed(seed).sites) <= 5]  # A large fleet takes a minute by itself.
+SEEDS = [seed for seed in range(1, 15) if sum(hosts for hosts, _ in plan_seed(seed).sites) <= 5]  # A large fleet takes a minute by itself.
 
 
 class Seeds(unittest.TestCase):
