@@ -160,6 +160,12 @@ class VirtualSetup(InstalledAgent):
         self.assertEqual(self.traces(), [])
         self.assertFalse(self.reaches(address))
 
+    def test_another_connection_to_its_listener_does_not_fail_the_proof(self):
+        self.start()
+        self.host.write("/root/first", ": </dev/tcp/roster-setup.virtual.roster.internal/80\n")
+
+        self.host.run("env", "BASH_ENV=/root/first", ROSTER, "resolver", "setup", "--virtual")
+
     def test_a_failure_says_what_to_do_and_leaves_plain_dns(self):
         self.start()
         for before, after, advice in (

@@ -9,6 +9,7 @@
 #include "agent/discovery/connections/hook_report.hpp"
 #include "agent/discovery/connections/root_duty.hpp"
 
+#include <boost/asio/buffer.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
 #include <linux/filter.h>
@@ -22,10 +23,11 @@ using std::chrono_literals::operator""s;
 
 const std::string proof_service = "roster-setup";
 
-// Joins the control group $2, connects to the name $1, and waits. It may have to try again: other
-// hosts that are being set up have instances too.
+// Joins the control group $2, connects to the name $1, sends a byte, and waits. It may have to try
+// again: other hosts that are being set up have instances too.
 constexpr const char* proof_client = R"([ -z "$2" ] || echo $$ >"$2/cgroup.procs" || exit
 until exec 3<>"/dev/tcp/$1/80"; do sleep 0.02; done
+echo >&3
 exec cat <&3)";
 
 Parsed<std::string> ask_root(const VirtualProof& proof, const char* verb, const std::string& data) {
@@ -79,6 +81,21 @@ void fall_silent(boost::asio::ip::tcp::socket& accepted) {
     ::setsockopt(accepted.native_handle(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
 }
 
+// Agents test the listener too, but they send nothing.
+coord::Task<void> accept_client(boost::asio::ip::tcp::acceptor& listener,
+                                boost::asio::ip::tcp::socket& accepted,
+                                bool& has_client) {
+    while (!has_client && listener.is_open()) {
+        accepted.close();
+        const auto [error] = co_await listener.async_accept(accepted, coord::use_tuple);
+        if (error || !listener.is_open()) co_return;
+        char byte = 0;
+        const auto [ended, size] =
+            co_await accepted.async_read_some(boost::asio::buffer(&byte, 1), coord::use_tuple);
+        has_client = size == 1;
+    }
+}
+
 coord::Fallible close_own(const VirtualProof& proof, const host::Endpoint& listener) {
     // A socket that has heard from its peer since this time would be spared.
     const auto since = std::chrono::steady_clock::now() + 1s;
@@ -104,7 +121,8 @@ coord::Fallible connect_and_close(const VirtualProof& proof,
     std::optional<host::ChildEnd> end;
     coord::spawn(io, "client", [&]() -> coord::Task<void> { end = co_await client.wait(); });
     boost::asio::ip::tcp::socket accepted(io);
-    listener.async_accept(accepted, [](const auto&) {});
+    bool has_client = false;
+    coord::spawn(io, "listener", accept_client(listener, accepted, has_client));
     const auto run_until = [&](const auto& is_done) {
         const auto until = std::chrono::steady_clock::now() + 10s;
         while (!is_done() && !end && std::chrono::steady_clock::now() < until)
@@ -112,7 +130,7 @@ coord::Fallible connect_and_close(const VirtualProof& proof,
         return is_done();
     };
     coord::Fallible result;
-    if (run_until([&] { return accepted.is_open(); })) {
+    if (run_until([&] { return has_client; })) {
         proof.console.out << "a program has reached a listener at " << name << "\n";
         fall_silent(accepted);
         result = close_own(proof, listener.local_endpoint());
@@ -120,9 +138,10 @@ coord::Fallible connect_and_close(const VirtualProof& proof,
             result = coord::failure("a connection that was to be closed stays open");
     }
     if (!end) client.kill();
-    listener.cancel();
+    listener.close();
+    accepted.close();
     io.run();
-    if (accepted.is_open()) return result;
+    if (has_client) return result;
     auto said = end.value().output;
     while (said.ends_with('\n')) said.pop_back();
     return coord::failure("a program does not reach " + name + " (" +
