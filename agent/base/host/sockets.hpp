@@ -22,7 +22,7 @@
 #include <string>
 #include <vector>
 
-struct inet_diag_msg;
+struct inet_diag_msg;  // NOLINT(readability-identifier-naming): the kernel names it
 
 namespace agent::host {
 

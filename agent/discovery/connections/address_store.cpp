@@ -198,16 +198,18 @@ coord::Task<std::optional<bool>> AddressStore::ask(std::string name) {
         const bool is_read = co_await catch_up();
         if (!is_read) co_return std::nullopt;
     }
-    if (!tag.empty() && !own_.contains(name)) {
-        if (!has_published_) co_return std::nullopt;
-        if (!is_needed(name)) co_return false;
-        without_room_ = own_.add(name, 0) ? "" : name;
-        tell_changes();
-        co_return without_room_.empty();
-    }
+    if (!tag.empty() && !own_.contains(name)) co_return add_tagged(name);
     if (own_.contains(name)) co_return Clock::now() < published_at_ + address_comes_within;
     const auto lack = lacking_.find(service);
     co_return lack != lacking_.end() && !is_overdue(lack->second);
+}
+
+std::optional<bool> AddressStore::add_tagged(const std::string& name) {
+    if (!has_published_) return std::nullopt;
+    if (!is_needed(name)) return false;
+    without_room_ = own_.add(name, 0) ? "" : name;
+    tell_changes();
+    return without_room_.empty();
 }
 
 // ---- problems

@@ -84,6 +84,7 @@ private:
     void take(const std::vector<coord::Change<StoredAddress>>& changes);
     void take(const catalog::Change<catalog::ServiceView>& change);
     void tell_changes();
+    std::optional<bool> add_tagged(const std::string& name);  // returns as ask()
     [[nodiscard]] bool is_needed(const std::string& name) const;
     void follow(const std::string& service);
     void note_lack(const std::string& service);

@@ -77,6 +77,15 @@ void RedirectionBook::take(const Unreachable& unreachable) {
     for (const auto& service : unreachable.changed_services) note_change(service);
 }
 
+void RedirectionBook::follow_saved_catalog() {
+    gives_up_core_at_.reset();
+    for (auto& [name, entry] : entries_) {
+        if (!entry.written || entry.written->any == PortTargets()) continue;
+        entry.written.reset();
+        changed_.insert(name);
+    }
+}
+
 RedirectionBook::Batch RedirectionBook::make_batch(TimePoint now) {
     if (map_ == 0 || !has_addresses_) return {};
     Batch batch{.how = current_since_ || is_filled_ ? Writing::changes : Writing::missing,
@@ -87,14 +96,7 @@ RedirectionBook::Batch RedirectionBook::make_batch(TimePoint now) {
         change_all();
     }
     if (batch.how == Writing::missing) gives_up_core_at_ = now + leftovers_stay;
-    if (!current_since_ && gives_up_core_at_ && now >= *gives_up_core_at_) {
-        gives_up_core_at_.reset();
-        for (auto& [name, entry] : entries_) {
-            if (!entry.written || entry.written->any == PortTargets()) continue;
-            entry.written.reset();
-            changed_.insert(name);
-        }
-    }
+    if (!current_since_ && gives_up_core_at_ && now >= *gives_up_core_at_) follow_saved_catalog();
     for (const auto address : std::exchange(freed_, {})) batch.redirections.push_back({address});
     for (const auto& name : std::exchange(changed_, {})) {
         auto& published = batch.names[name];

@@ -62,6 +62,7 @@ private:
 
     [[nodiscard]] std::vector<std::string> find_names(const std::string& service) const;
     void change_all();
+    void follow_saved_catalog();
     void note_change(const std::string& service);
 
     TargetRules rules_;

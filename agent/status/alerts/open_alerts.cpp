@@ -124,6 +124,12 @@ Alert summary_of(const std::vector<const Line*>& lines) {
             .key = group_of(first)};
 }
 
+// Whether a host's agent reports it, so that a restart of that agent interrupts it.
+bool is_of_running_host(const Line& line) {
+    return (!line.problem.empty() && !line.host.empty()) ||
+           (line.subject == Subject::host && !is_down(line));
+}
+
 }  // namespace
 
 OpenAlerts::OpenAlerts(const std::vector<Alert>& alerts,
@@ -219,9 +225,8 @@ void OpenAlerts::review(const overview::Overview& overview,
 std::map<std::string, const Line*> OpenAlerts::note(const overview::Overview& overview, Time now) {
     const auto passed = now - std::exchange(reviewed_, now);
     const auto keep = [now](Problem& problem, const Line& line) {
-        const bool is_condition = (!line.problem.empty() && !line.host.empty()) ||
-                                  (line.subject == Subject::host && !is_down(line));
-        problem.kept_until = now + (is_condition ? patience_with(line.problem) : back_within);
+        problem.kept_until =
+            now + (is_of_running_host(line) ? patience_with(line.problem) : back_within);
         // A service that has gone down by flapping will do so again.
         const bool stays_down = line.problem == is_flapping && problem.down_for >= gathered_for;
         if (is_down(line) || stays_down) problem.down_until = problem.kept_until;

@@ -64,20 +64,22 @@ Line line_of(const bulletins::Namesake& other) {
     return line;
 }
 
+int closeness_to_service(const Line& line, const bulletins::Finding& finding) {
+    if (!line.problem.empty()) return 0;
+    if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
+    if (!catalog::is_same_name(finding.service, line.name)) return 0;
+    // Instances on several hosts may have the same id. The host is empty if it is hidden.
+    const bool is_there = line.host.empty() || finding.host == line.host;
+    if (finding.instance == line.instance && is_there) return 3;
+    return finding.hosts > 1 ? 2 : 0;
+}
+
 // How well a finding fits a line; 0: it is about something else.
 int closeness(const Line& line, const bulletins::Finding& finding) {
     const bool is_summary = finding.hosts > 1;
     if (finding.ended_ms != 0 || line.subject == Subject::core || line.subject == Subject::site)
         return 0;
-    if (line.subject == Subject::service) {
-        if (!line.problem.empty()) return 0;
-        if (finding.service.empty()) return !line.host.empty() && finding.host == line.host ? 1 : 0;
-        if (!catalog::is_same_name(finding.service, line.name)) return 0;
-        // Instances on several hosts may have the same id. The host is empty if it is hidden.
-        const bool is_there = line.host.empty() || finding.host == line.host;
-        if (finding.instance == line.instance && is_there) return 3;
-        return is_summary ? 2 : 0;
-    }
+    if (line.subject == Subject::service) return closeness_to_service(line, finding);
     if (!finding.service.empty()) return 0;
     // A host that is here may have several problems, each with its own line.
     if (line.level != Level::down) return line.name == finding.host && line.why == finding.cause;

@@ -12,7 +12,7 @@ class LocalAnswersTest : public testing::Test {
 protected:
     using Ports = std::vector<int>;
 
-    std::vector<support::Instance> three() const {
+    [[nodiscard]] std::vector<support::Instance> three() const {
         return {{own, "", 1}, {other, "", 2}, {other, "", 3}};
     }
     void list(const std::vector<support::Instance>& instances) {
