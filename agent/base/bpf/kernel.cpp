@@ -108,7 +108,7 @@ Handle make_socket_map(const char* name, std::uint32_t value_bytes) {
         Types types;
         std::array<char, 8> names{0, 'i', 'n', 't'};
     } description;
-    description.types.elements.nelems = value_bytes / sizeof(int);
+    description.types.elements.nelems = value_bytes / 4;
     Attributes load;
     load->btf = pointer_to(&description);
     load->btf_size = sizeof description;
