@@ -57,6 +57,8 @@ void RedirectionBook::take(const catalog::Publication& publication, TimePoint no
 
 void RedirectionBook::take(const VirtualAddresses& addresses) {
     has_addresses_ = true;
+    // An earlier run may have written an address that its file lacks.
+    if (!addresses.changes.empty()) is_filled_ = false;
     for (const auto& change : addresses.changes) {
         if (change.before) freed_.insert(*change.before);
         entries_.erase(change.service);

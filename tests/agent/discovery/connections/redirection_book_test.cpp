@@ -74,6 +74,15 @@ TEST_F(RedirectionBookTest, writes_what_changes_after_a_start_without_the_core) 
     EXPECT_EQ(batch.redirections, Written{to(first, 81)}) << "all that the saved catalog has";
 }
 
+TEST_F(RedirectionBookTest, an_address_that_comes_before_the_catalog_replaces_nothing) {
+    step();
+
+    book.take(VirtualAddresses{range, {{"young", {}, range.base + 3}}});
+    step();
+
+    EXPECT_EQ(batch.how, Writing::missing);
+}
+
 TEST_F(RedirectionBookTest, a_name_with_a_tag_follows_its_service) {
     constexpr auto third = range.base + 3;
     const auto promote = [&](std::uint16_t port) {
