@@ -1,5 +1,6 @@
 #include "http/server/proxy.hpp"
 
+#include "agent/consul/consul_store.hpp"
 #include "agent/discovery/following/following.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/server/api.hpp"
@@ -10,6 +11,8 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
+#include <charconv>
+#include <functional>
 #include <utility>
 
 namespace http {
@@ -159,6 +162,28 @@ coord::Task<Response> Proxy::pass(const Request& request, bool is_stream) {
     auto passed = prepare(request);
     if (!is_stream) co_return co_await send(std::move(passed));
     co_return co_await stream(std::move(passed), request.principal);
+}
+
+// Traefik, for example, waits for a change in the list of all checks, and then reads each service
+// once. Without the core, the last known state must do.
+coord::Task<void> Proxy::catch_up_with(const Response& reply) {
+    std::uint64_t index = 0;
+    for (const auto& [name, value] : reply.header)
+        if (name == "X-Consul-Index")
+            std::from_chars(value.data(), value.data() + value.size(), index);
+    if (index <= reached_ || !api_.catalog.connected()) co_return;
+    using agent::following::question_patience;
+    using Zxid = std::uint64_t;  // 0: it has not caught up
+    std::function<coord::Task<Zxid>()> work = [&stores = api_.stores]() -> coord::Task<Zxid> {
+        stores.following->note_write();
+        const auto synced = co_await stores.consul.sync();
+        if (!synced) co_return 0;
+        const auto zxid = stores.last_zxid();
+        const auto reached = co_await stores.catalog.reached_with_sites(zxid, question_patience);
+        co_return reached ? static_cast<Zxid>(zxid) : 0;
+    };
+    const auto zxid = co_await api_.agent.run<Zxid>(std::move(work), question_patience);
+    reached_ = std::max(reached_, zxid.value_or(0));
 }
 
 coord::Task<Response> Proxy::send(agent::net::HttpRequest request) {

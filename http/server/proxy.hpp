@@ -16,6 +16,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +47,8 @@ public:
     Proxy(boost::asio::io_context& io, Api& api);
 
     coord::Task<Response> pass(const Request& request, bool is_stream = false);
+    // Waits until this agent has the changes that a server's reply has.
+    coord::Task<void> catch_up_with(const Response& reply);
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
 
@@ -62,6 +65,7 @@ private:
     Api& api_;
     agent::net::ServerLink link_;
     std::size_t open_ = 0;
+    std::uint64_t reached_ = 0;  // the zxid that this agent has last caught up with
     coord::MetricSet metrics_;
     coord::Counter passed_{
         metrics_, "roster_http_passed_total", "Requests that were passed on to a server's agent."};

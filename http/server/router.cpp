@@ -102,6 +102,7 @@ coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Re
     auto response = co_await api.proxy->pass(request, sight == Sight::stream);
     if (sight == Sight::overview && response.status == 503 && !is_passed(request))
         co_return std::nullopt;
+    if (sight != Sight::overview) co_await api.proxy->catch_up_with(response);
     co_return response;
 }
 

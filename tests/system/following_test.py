@@ -2,16 +2,21 @@
 """An agent that follows only what its host asks for, beside one that follows all. Their answers must not differ."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import json
 import pathlib
 import re
+import select
 import shutil
 import signal
 import socket
+import socketserver
 import struct
 import subprocess
 import tempfile
+import threading
+import time
 import unittest
 
 from kazoo.client import KazooClient
@@ -42,6 +47,30 @@ session_timeout = "40s"
 
 def followed(agent):
     return metric(agent, "roster_catalog_services")
+
+
+class SlowLink(socketserver.ThreadingTCPServer):
+    """Passes connections on to a server, whose replies arrive `delay` seconds late."""
+
+    daemon_threads, delay = True, 0
+
+    def __init__(self, server):
+        super().__init__(("127.0.0.1", 0), None)
+        self.target, self.address = server.rsplit(":", 1), f"127.0.0.1:{self.server_address[1]}"
+        threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
+
+    def finish_request(self, request, _):
+        with contextlib.suppress(OSError), socket.create_connection(self.target) as server:
+            while True:
+                source = select.select([request, server], [], [])[0][0]
+                if not (data := source.recv(1 << 16)):
+                    return
+                time.sleep(self.delay if source is server else 0)
+                (request if source is server else server).sendall(data)
+
+    def server_close(self):
+        self.shutdown()
+        super().server_close()
 
 
 class Cluster(unittest.TestCase):
@@ -177,6 +206,20 @@ class SameAnswers(Cluster):
             self.assertIn(f"own{number}", sparing.get("/v1/catalog/services").json())
             sparing.put("/v1/catalog/register", {"Node": "box", "Address": "127.0.8.1", "Service": {"Service": "printer", "Port": number}})
             self.assertEqual(sparing.healthy_ports("printer"), [number])
+
+    def test_a_service_is_not_older_than_the_list_of_all_checks_that_was_read_before(self):
+        self.start_server()
+        self.register(self.server, "web", Check={"TTL": "1h", "Status": "passing"})
+        core = self.enterContext(SlowLink(self.server.coord))
+        sparing = self.agent("sparing", f'connect = "{core.address}"',
+                             f'[catalog]\nfollow = "asked"\nalways = ["web"]\nservers = ["http://127.0.0.1:{self.server.http_port}"]')
+        wait_until("it follows web", lambda: followed(sparing) == 2)
+        core.delay = 0.02
+
+        for verb, status, ports in [("fail", "critical", []), ("pass", "passing", [80])] * 2:
+            self.server.put(f"/v1/agent/check/{verb}/service:web-1")
+            wait_until("the list has it", lambda status=status: b"web-1" in sparing.get(f"/v1/health/state/{status}").body)
+            self.assertEqual(sparing.healthy_ports("web"), ports)
 
     def test_it_drains_and_binds_sessions_to_other_hosts(self):
         self.start_server()

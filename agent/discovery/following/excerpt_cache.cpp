@@ -33,9 +33,7 @@ ExcerptCache::Publication ExcerptCache::merge(const Publication& of_catalog) {
         if (!before) before = services_.hand_over(after->name);
     for (auto& [before, after] : merged.nodes)
         if (!before) before = nodes_.hand_over(after->record.name);
-    state_ = of_catalog;
-    state_.services.clear();
-    state_.nodes.clear();
+    state_ = without_changes(of_catalog);
     return merged;
 }
 

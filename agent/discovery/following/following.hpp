@@ -92,7 +92,8 @@ public:
     // Follows the services of both, and waits for them. If that fails, only those of `now` stay.
     coord::Task<bool> read_for(std::vector<config::SinkConfig> now,
                                std::vector<config::SinkConfig> next);
-    // A client has changed something through this agent, and must see it in the next answer.
+    // A client has changed something through this agent, or has seen a change at a server. The next
+    // answer must have it.
     void note_write();
     [[nodiscard]] bool has_written() const;  // just now
 
