@@ -107,7 +107,8 @@ class Client:
             kind = "virtual" if self.way in ("virtual", "connection") else "service"
             self.addresses, ttl = await look_up(self.host, f"{'primary.' * self.wants_primary}{self.service}.{kind}")
             for instance in world.instances if self.wants_primary and kind == "service" else []:
-                if instance.service == self.service and instance.host.address not in self.addresses:
+                knows_role = instance.host is self.host or truth.has_core(self.host)  # Otherwise it has only found the instance silent.
+                if instance.service == self.service and instance.host.address not in self.addresses and knows_role:
                     instance.left_out[self.host] = world.now
             self.expires = world.now + (ttl - 0.1 if self.way == "dns" or not self.addresses else math.inf)
         return [(address, self.port) for address in self.addresses]

@@ -325,6 +325,22 @@ class Mended(unittest.TestCase):
     def test_no_host_is_wrong_when_all_clocks_step(self):
         self.assert_told(self.assert_script_holds(lambda turn: faults.step_clock(turn, turn.site, 3600), 40), "clock", times=1)
 
+    def test_a_host_that_follows_what_it_asks_for_has_its_virtual_names_after_a_reboot_without_the_core(self):
+        async def script(turn):
+            outage = turn.world.simulator.spawn(faults.cut_power(turn, turn.site.servers))
+            await asyncio.sleep(3)
+            client = turn.site.hosts[-1]
+            before = await read_addresses(client, "web.virtual")
+            with faults.host_fault(turn.world, [client]):
+                client.power_off()
+                await asyncio.sleep(3)
+                client.power_on()
+                await asyncio.sleep(8)
+            turn.world.compare("the address", [len(before), await read_addresses(client, "web.virtual")], [1, before])
+            await outage
+
+        self.assert_script_holds(script, 50, features=["virtual", "asked"])
+
     def test_a_service_keeps_its_virtual_address_after_the_restore_of_an_older_backup(self):
         async def script(turn):
             restoring = turn.world.simulator.spawn(commands.restore(turn))

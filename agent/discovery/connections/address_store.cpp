@@ -82,7 +82,7 @@ void AddressStore::activate() {
 void AddressStore::stop() {
     cache_.stop();
     saving_.stop();
-    if (is_unsaved_) save();
+    save();
 }
 
 // ---- records
@@ -184,8 +184,13 @@ coord::Task<std::optional<bool>> AddressStore::ask(std::string name) {
     const auto tag = split_name(name).tag;
     const auto service = split_name(name).service;
     if (!is_addressable(service) || (!tag.empty() && !is_addressable(tag))) co_return false;
+    const bool has_core = client_.state() == coord::SessionState::connected;
+    if (!has_core && !own_.contains(service) && before_reboot_.contains(service)) {
+        adopt(service, before_reboot_.at(service));
+        tell_changes();
+    }
     if (options_.follow && !asked_.contains(service)) {
-        if (client_.state() != coord::SessionState::connected) co_return std::nullopt;
+        if (!has_core) co_return std::nullopt;
         // Names that do not exist must not use up catalog.follow_max.
         auto found = co_await client_.exists(address_path(service));
         if (!found && found.error() == coord::Errc::no_node)
@@ -270,26 +275,40 @@ void AddressStore::restore() {
     if (!saved.error.empty())
         coord::logger("agent.connections")
             .warn("saved virtual addresses ignored why=\"{}\"", saved.error);
-    if (!saved.value || saved.value->origin != options_.origin) return;
-    for (const auto* numbers : {&saved.value->numbers, &saved.value->tagged}) {
-        for (const auto& [name, number] : *numbers) {
-            own_.add(name, number);
-            const auto service = split_name(name).service;
-            if (!options_.follow || was_asked(service)) continue;
-            follow(service);
-            coord::spawn(client_.io(), "virtual address", [this, service]() -> coord::Task<void> {
-                co_await options_.follow(service);
-            });
-        }
+    if (!saved.value) return;
+    if (saved.value->origin != name_origin()) {
+        if (!options_.follow || !saved.value->origin.starts_with(options_.origin + " ")) return;
+        before_reboot_ = saved.value->numbers;
+        tell_changes();       // Lookups wait for the first publication.
+        is_unsaved_ = false;  // The file must outlast a further reboot.
+        return;
     }
+    for (const auto* numbers : {&saved.value->numbers, &saved.value->tagged})
+        for (const auto& [name, number] : *numbers) adopt(name, number);
     tell_changes();
+}
+
+// After a reboot no program has an address, so no service needs to be followed.
+std::string AddressStore::name_origin() const {
+    return options_.follow ? options_.origin + " " + options_.boot : options_.origin;
+}
+
+void AddressStore::adopt(const std::string& name, std::uint32_t number) {
+    own_.add(name, number);
+    const auto service = split_name(name).service;
+    note_lack(service);
+    if (!options_.follow || was_asked(service)) return;
+    follow(service);
+    coord::spawn(client_.io(), "virtual address", [this, service]() -> coord::Task<void> {
+        co_await options_.follow(service);
+    });
 }
 
 // Saves at once after a quiet second: a crash must not lose an address that a program has.
 void AddressStore::save() {
-    is_unsaved_ = false;
+    if (!std::exchange(is_unsaved_, false)) return;
     saving_.rest(std::chrono::seconds(1 + own_.numbers().size() / 10'000));
-    SavedAddresses saved{options_.origin, {}};
+    SavedAddresses saved{name_origin(), {}};
     for (const auto& [name, number] : own_.numbers())
         (is_addressable(name) ? saved.numbers : saved.tagged).emplace(name, number);
     disk_.post([saved = std::move(saved), file = options_.file, fault = not_saved_] {
