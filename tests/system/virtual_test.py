@@ -239,6 +239,19 @@ class WithOtherFeatures(Case):
         agent.kill()
         self.assertEqual(self.address(self.start("virtual = true\nclose_dead = true"), "primary.db"), primary)
 
+    def test_sockets_that_stay_for_lack_of_a_privilege_are_reported(self):
+        agent = self.start("virtual = true\nclose_dead = true", prefix=["setpriv", "--bounding-set=-sys_ptrace", "--inh-caps=-sys_ptrace"])
+        old, new = self.listen(), self.listen()
+        register(agent, old, "db", Tags=["primary"])
+        primary = self.address(agent, "primary.db")
+        self.connect(primary)
+        self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).connect((primary, 53))
+
+        register(agent, old, "db"), register(agent, new, "db", Tags=["primary"])
+
+        for problem in "closing_failed", "hook_impaired":
+            wait_until(problem, lambda problem=problem: problem.encode() in agent.get("/v1/roster/overview").body)
+
     def test_a_named_port_is_reached_or_refused_and_goes_with_its_instance(self):
         def ports(asked):
             with socket.socket(type=socket.SOCK_DGRAM) as udp:

@@ -55,7 +55,8 @@ coord::Task<void> Closer::close_some(coord::Loop::Run run) {
     if (run.has_ended()) co_return;
     const auto closed = co_await hook_table_.ask(close_verb, encode(request));
     if (run.has_ended()) co_return;
-    failure_ = closed.error;
+    if (std::exchange(failure_, closed.error) != closed.error && !closed.value)
+        coord::logger("agent.connections").warn("connections not closed why=\"{}\"", failure_);
     if (!dead_.empty() || !unwanted_.empty()) loop_.wake();
     if (!closed.value && !request.unwanted.empty() && ++retries_ <= closing_retries_max) {
         unwanted_.merge(request.unwanted);
@@ -63,8 +64,8 @@ coord::Task<void> Closer::close_some(coord::Loop::Run run) {
     }
     retries_ = 0;
     if (!closed.value) co_return loop_.wake_after(pause_after_failed_closing);
-    if (*closed.value == nothing_closed) co_return;
     const bool is_dead = !request.dead.empty();
+    if (*closed.value == nothing_closed || (!is_dead && request.unwanted.empty())) co_return;
     coord::logger("agent.connections")
         .info("closed connections to {} instances instances={} first={} {}",
               is_dead                                  ? "dead"
@@ -78,7 +79,7 @@ coord::Task<void> Closer::close_some(coord::Loop::Run run) {
 Problems Closer::problems() const {
     if (failure_.empty()) return {};
     return {{.name = "closing_failed",
-             .text = "cannot close connections to dead instances: " + failure_,
+             .text = "cannot close connections: " + failure_,
              .next_here = "roster resolver status"}};
 }
 

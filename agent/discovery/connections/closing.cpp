@@ -3,6 +3,7 @@
 #include "agent/discovery/connections/closing.hpp"
 
 #include "agent/base/host/held_sockets.hpp"
+#include "agent/base/host/program_rights.hpp"
 #include "agent/base/net/connect.hpp"
 #include "agent/discovery/connections/close_request.hpp"
 #include "agent/discovery/connections/hook_program.hpp"
@@ -10,6 +11,8 @@
 
 #include <fmt/format.h>
 
+#include <functional>
+#include <linux/capability.h>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -45,15 +48,27 @@ bpf::Handle open_origins(const std::filesystem::path& data_dir) try {
     return bpf::Handle();
 }
 
-net::Ipv4
-find_asked(const bpf::Handle& origins, const host::SocketHolders& holders, std::uint64_t inode) {
-    SocketOrigin origin;
-    if (const auto holder = holders.find(inode); holder != holders.end())
-        host::borrow_socket(holder->second, inode, [&](int socket) {
-            return bpf::read_of_socket(origins, socket, &origin);
-        });
-    return unpack_endpoint(origin.asked).first;
-}
+struct OriginReader {
+    const bpf::Handle origins;
+    const host::SocketHolders& holders;
+    const std::set<std::uint64_t>& spared;
+    bool has_failed = false;  // for a socket that could not be borrowed
+
+    net::Ipv4 find_asked(std::uint64_t inode) {
+        SocketOrigin origin;
+        const auto read = [&](int socket) {
+            bpf::read_of_socket(origins, socket, &origin);
+            return true;
+        };
+        const auto holder = holders.find(inode);
+        if (holder == holders.end() || !host::borrow_socket(holder->second, inode, read))
+            has_failed = has_failed || !spared.contains(inode);
+        return unpack_endpoint(origin.asked).first;
+    }
+    [[nodiscard]] bool lacks_privilege() const {
+        return has_failed && !host::has_capability(CAP_SYS_PTRACE);
+    }
+};
 
 struct SocketCloser {
     host::SocketHolders holders;
@@ -119,10 +134,9 @@ coord::Parsed<std::string> close_dead(const config::ConnectionsConfig& config,
     });
     closer.holders.merge(host::find_holders(processes.here, to_find));
 
-    const auto origins = open_origins(data_dir);
-    auto unwanted = choose_unwanted(*request, connections, [&](auto inode) {
-        return find_asked(origins, closer.holders, inode);
-    });
+    OriginReader reader{open_origins(data_dir), closer.holders, of_others};
+    auto unwanted =
+        choose_unwanted(*request, connections, std::bind_front(&OriginReader::find_asked, &reader));
     auto inodes = choose_sockets(*request, connections);
     std::erase_if(unwanted, [&](auto one) { return of_others.contains(one); });
     std::erase_if(inodes,
@@ -135,6 +149,8 @@ coord::Parsed<std::string> close_dead(const config::ConnectionsConfig& config,
     for (const auto& connection : quiet)
         if (!living.contains(connection.peer)) inodes.insert(connection.inode);
     closer.close(std::move(inodes));
+    if (reader.lacks_privilege())
+        return {{}, "without CAP_SYS_PTRACE, those to an instance that has lost its tag stay open"};
     return closer.report();
 }
 

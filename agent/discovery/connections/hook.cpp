@@ -22,6 +22,7 @@ namespace agent::connections {
 namespace {
 
 constexpr std::chrono::seconds warning_interval{5};
+constexpr std::chrono::minutes udp_warning_lasts{1};
 constexpr std::uint32_t used_max = 16'384;  // TCP targets, and addresses for UDP
 
 bool is_mounted(const std::string& path, std::uint32_t magic) {
@@ -117,11 +118,13 @@ coord::Parsed<HookReport> Hook::write(Writing how, const std::vector<Redirection
     return {HookReport{0, trouble}, {}};
 }
 
-void Hook::follow_with_udp(const std::vector<Redirection>& written) const {
+void Hook::follow_with_udp(const std::vector<Redirection>& written) {
     RedirectionsByAddress used;
     for (const auto& each : written)
         if (is_in_set(udp_addresses_, each.address, 0)) used[each.address] = &each;
-    if (!used.empty()) move_udp_sockets(config_.cgroup, origins_, used);
+    if (used.empty() || move_udp_sockets(config_.cgroup, origins_, used)) return;
+    warning_ = "without CAP_SYS_PTRACE, UDP sockets stay with an instance that has gone";
+    warning_until_ = std::chrono::steady_clock::now() + udp_warning_lasts;
 }
 
 std::vector<std::uint16_t> Hook::find_used(net::Ipv4 address,

@@ -43,7 +43,7 @@ private:
     void attach(const bpf::Handle& cgroup);
     void refuse_collision(const bpf::Handle& cgroup) const;
 
-    void follow_with_udp(const std::vector<Redirection>& written) const;
+    void follow_with_udp(const std::vector<Redirection>& written);
 
     coord::Fallible check_routes() const;
     coord::Fallible check_rivals() const;

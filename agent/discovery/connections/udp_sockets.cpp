@@ -2,10 +2,13 @@
 #include "agent/discovery/connections/udp_sockets.hpp"
 
 #include "agent/base/host/held_sockets.hpp"
+#include "agent/base/host/program_rights.hpp"
 #include "agent/discovery/connections/hook_program.hpp"
 
 #include <algorithm>
 #include <cerrno>
+#include <cstddef>
+#include <linux/capability.h>
 #include <netinet/in.h>
 #include <set>
 #include <sys/socket.h>
@@ -41,23 +44,27 @@ bool connect_again(int socket, const SocketOrigin& origin) {
 
 }  // namespace
 
-void move_udp_sockets(const std::string& cgroup,
+bool move_udp_sockets(const std::string& cgroup,
                       const bpf::Handle& origins,
                       const RedirectionsByAddress& changed) {
     auto processes = host::list_group_processes(cgroup);
     if (!processes.here.empty()) processes.elsewhere[""] = std::move(processes.here);
     const auto move = [&](int socket) {
         SocketOrigin origin;
-        return bpf::read_of_socket(origins, socket, &origin) && must_move(origin, changed) &&
-               connect_again(socket, origin);
+        if (bpf::read_of_socket(origins, socket, &origin) && must_move(origin, changed))
+            connect_again(socket, origin);
+        return true;
     };
+    std::size_t unseen = 0;
     for (const auto& [network, inside] : processes.elsewhere) {
         std::set<std::uint64_t> inodes;
         for (const auto& socket : host::list_connections_of(inside.front(), host::Transport::udp))
             inodes.insert(socket.inode);
+        unseen += inodes.size();
         for (const auto& [inode, holder] : host::find_holders(inside, inodes))
-            host::borrow_socket(holder, inode, move);
+            if (host::borrow_socket(holder, inode, move)) --unseen;
     }
+    return unseen == 0 || host::has_capability(CAP_SYS_PTRACE);
 }
 
 }  // namespace agent::connections

@@ -16,9 +16,9 @@ namespace agent::connections {
 
 using RedirectionsByAddress = std::map<net::Ipv4, const Redirection*>;
 
-// `origins` is the map of SocketOrigin.
-void move_udp_sockets(const std::string& cgroup,
-                      const bpf::Handle& origins,
-                      const RedirectionsByAddress& changed);
+// `origins` is the map of SocketOrigin. Returns false if it lacks the privilege for a socket.
+[[nodiscard]] bool move_udp_sockets(const std::string& cgroup,
+                                    const bpf::Handle& origins,
+                                    const RedirectionsByAddress& changed);
 
 }  // namespace agent::connections
