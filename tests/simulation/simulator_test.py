@@ -341,6 +341,23 @@ class Mended(unittest.TestCase):
 
         self.assert_script_holds(script, 50, features=["virtual", "asked"])
 
+    def test_a_drain_that_is_not_published_holds_from_the_start_of_the_agent(self):
+        async def script(turn):
+            outage = turn.world.simulator.spawn(faults.cut_power(turn, turn.site.servers))
+            await asyncio.sleep(3)
+            web = find_instances(turn, "web")[-1]
+            web.change(is_drained=None)
+            turn.world.compare("the exit code", (await web.host.roster("drain", web.id, "--force")).code, 75)
+            with faults.host_fault(turn.world, [web.host]):
+                web.host.power_off()
+                web.host.power_on()
+                for _ in range(20):
+                    await asyncio.sleep(0.1)
+                    turn.world.compare("it is answered", web.host.address in (await read_addresses(web.host, "web.service") or []), False)
+            await outage
+
+        self.assert_script_holds(script, 40)
+
     def test_a_service_keeps_its_virtual_address_after_the_restore_of_an_older_backup(self):
         async def script(turn):
             restoring = turn.world.simulator.spawn(commands.restore(turn))

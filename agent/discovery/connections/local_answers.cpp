@@ -41,12 +41,21 @@ find_own(const catalog::Instances& all, const std::string& node, const std::stri
     return nullptr;
 }
 
+// Another priority would make this host use another instance than all others.
+void keep_priority(const std::map<std::string, std::string>& listed,
+                   std::map<std::string, std::string>& own) {
+    const std::string key(catalog::priority_key);
+    own.erase(key);
+    if (listed.contains(key)) own[key] = listed.at(key);
+}
+
 // `listed` may be null. `enters`: the catalog has it in no answer, so another may have its role now.
 InstanceView without_new_tags(InstanceView own, const InstanceView* listed, bool enters) {
     auto record = own.record.unpack();
     std::erase_if(record.service.tags, [listed, enters](const auto& tag) {
         return listed == nullptr || !catalog::has_tag(*listed, tag) || (enters && is_role(tag));
     });
+    if (listed != nullptr) keep_priority(listed->record.meta(), record.service.meta);
     own.record = PackedRecord(record);
     if (listed == nullptr) return own;
     own.create_index = listed->create_index;
@@ -60,6 +69,9 @@ auto seen_by_clients(const InstanceView& one) {
                       one.draining,
                       one.address(),
                       one.record.port(),
+                      one.record.ports(),
+                      one.record.weights(),
+                      one.record.meta(),
                       one.record.tags().size());
 }
 

@@ -5,7 +5,7 @@
 // Read by: dns, http, sinks, NameLinks and Redirector, through the publications that it returns.
 // Thread:  agent. Pure.
 // Holds:   each change has the view that was shown before. An own instance has only those of its tags
-//          that the catalog has for it. It does not enter the answers of a service that has stand-bys
+//          that the catalog has for it, and the catalog's priority. It does not enter the answers of a service that has stand-bys
 //          or fails over, because other hosts may use another instance in its place; nor while
 //          the catalog is connected.
 //          An unreachable instance gets a critical check, unless no other is left. Silence may be this

@@ -26,6 +26,24 @@ OutageWatch::OutageWatch(boost::asio::io_context& io, OutageOptions options)
     : options_(std::move(options)),
       loop_(io, "core outage", {.pace = corrections_pace}, [this] { step(); }) {}
 
+void OutageWatch::start() {
+    // The saved catalog must not give a drained instance new clients.
+    if (!has_core_ && has_unpublished_drain()) since_ -= core_is_away_after;
+    loop_.start();
+}
+
+bool OutageWatch::has_unpublished_drain() const {
+    const auto& node = options_.registrar.node();
+    for (const auto& [none, service] : options_.everything().services) {
+        for (const auto& listed : service->instances.on_node(node.name)) {
+            const auto own = options_.registrar.find_instance(std::string(listed.record.id()));
+            if (own && (own->drain || node.drain) && !listed.draining && !listed.maintenance)
+                return true;
+        }
+    }
+    return false;
+}
+
 void OutageWatch::note_core() {
     const bool has_core = is_connected_ && std::ranges::count(options_.registrar.problems(),
                                                               "registration_refused",

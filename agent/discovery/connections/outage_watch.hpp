@@ -42,7 +42,7 @@ public:
 
     OutageWatch(boost::asio::io_context& io, OutageOptions options);
 
-    void start() { loop_.start(); }
+    void start();
     void stop() { loop_.stop(); }
     void take(const std::shared_ptr<const catalog::Publication>& publication);
     void publish(const std::shared_ptr<const Unreachable>& unreachable);
@@ -51,6 +51,7 @@ public:
 private:
     using Clock = std::chrono::steady_clock;
 
+    [[nodiscard]] bool has_unpublished_drain() const;
     void note_core();
     void step();
     void note_all();

@@ -79,6 +79,22 @@ TEST_F(LocalAnswersTest, own_instances_leave_and_come_back) {
     EXPECT_TRUE(answers.shows_catalog());
 }
 
+TEST_F(LocalAnswersTest, shows_new_ports_and_weights_of_an_own_instance_but_no_new_priority) {
+    list(three());
+    auto view = listed->instances.front();
+    auto record = view.record.unpack();
+    record.service.ports = {{"admin", 9001}};
+    record.service.weights.passing = 7;
+    record.service.meta = {{"dns-priority", "9"}, {"colour", "red"}};
+    view.record = PackedRecord(record);
+
+    answers.set_own("web", "web-1", view);
+
+    EXPECT_EQ(answered(), (Ports{1, 2, 3}));
+    record.service.meta.erase("dns-priority");
+    EXPECT_EQ(shown->instances.front().record.unpack().service, record.service);
+}
+
 TEST_F(LocalAnswersTest, with_a_core_that_refuses_them_own_instances_only_leave) {
     is_connected = true;
     list({{own, "", 1, {}, Health::critical}, {other, "", 2}});
