@@ -49,6 +49,9 @@ inline constexpr const char* repair_has_failed = "repair_failed";
 inline constexpr const char* is_flapping = "flapping";
 inline constexpr const char* name_is_taken = "node_name_taken";
 inline constexpr const char* host_is_revoked = "host_revoked";
+inline constexpr const char* registration_is_refused = "registration_refused";
+// `about` is the node of the instance.
+inline constexpr const char* is_not_reached = "instance_unreachable";
 
 inline void add_problems(Problems& problems, const Problems& more) {
     problems.insert(problems.end(), more.begin(), more.end());

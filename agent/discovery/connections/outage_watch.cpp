@@ -45,9 +45,10 @@ bool OutageWatch::has_unpublished_drain() const {
 }
 
 void OutageWatch::note_core() {
-    const bool has_core = is_connected_ && std::ranges::count(options_.registrar.problems(),
-                                                              "registration_refused",
-                                                              &Problem::name) == 0;
+    const bool has_core =
+        is_connected_ && std::ranges::count(options_.registrar.problems(),
+                                            std::string_view(registration_is_refused),
+                                            &Problem::name) == 0;
     if (std::exchange(has_core_, has_core) == has_core) return;
     since_ = Clock::now();
     if (is_correcting_ && !has_core_) note_all();

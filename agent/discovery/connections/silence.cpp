@@ -272,7 +272,7 @@ Problems Silence::problems(Time now) const {
         const auto& first = *names.begin();
         const auto more = names.size() > 1 ? fmt::format(" and {} more", names.size() - 1) : "";
         problems.push_back(
-            {.name = "instance_unreachable",
+            {.name = is_not_reached,
              .text = fmt::format("{} cannot reach {}{} on {}", rules_.node, first, more, node),
              .about = node,
              .service = more.empty() ? first : "",

@@ -1,5 +1,6 @@
 #include "agent/discovery/gate/unreached.hpp"
 
+#include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
 
@@ -18,7 +19,7 @@ list_unreached(const std::vector<std::shared_ptr<const catalog::NodeView>>& node
     UnreachedByClient all;
     for (const auto& node : nodes)
         for (const auto& problem : node->record.problems)
-            if (problem.name == "instance_unreachable")
+            if (problem.name == is_not_reached)
                 all[node->record.name].push_back(
                     {problem.about, problem.service, problem.since_ms});
     return all;

@@ -419,7 +419,7 @@ Problems Registrar::problems() const {
     if (auto conflict = state_->conflict.problems(); !conflict.empty()) return conflict;
     const auto why = state_->reconciler.find_refusal();
     if (why.empty()) return {};
-    return {{.name = "registration_refused",
+    return {{.name = registration_is_refused,
              .text = "the core does not take all of its registrations: " + why}};
 }
 

@@ -37,8 +37,7 @@ std::string_view word_of(Subject subject) {
 // It stays while the problem does, whatever its worst instance and its cause are.
 std::string key_of(const Line& line) {
     // Clients may miss different services of one host.
-    if (line.problem == overview::is_not_reached)
-        return fmt::format("host {}: {}", line.about, line.problem);
+    if (line.problem == is_not_reached) return fmt::format("host {}: {}", line.about, line.problem);
     auto key = fmt::format("{} {}", word_of(line.subject), line.name);
     // A stale site that is lost has the same problem, only worse.
     if (line.subject == Subject::site) return line.about.empty() ? key : key + ": " + line.about;

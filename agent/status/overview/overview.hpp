@@ -32,7 +32,6 @@ inline constexpr const char* site_is_stale = "site_stale";
 inline constexpr const char* site_is_lost = "site_lost";
 inline constexpr const char* has_failed_over = "failed_over";
 inline constexpr const char* role_is_unclear = "role_unclear";
-inline constexpr const char* is_not_reached = "instance_unreachable";
 inline constexpr const char* agent_is_stopped = "agent_stopped";
 
 // The rights of a reader. An empty function allows everything.

@@ -88,7 +88,7 @@ TEST_F(OpenAlertsTest, an_unreachable_host_has_one_alert_whatever_its_clients_mi
         return Line{.subject = subject,
                     .name = name,
                     .host = "host7",
-                    .problem = overview::is_not_reached,
+                    .problem = is_not_reached,
                     .about = "host7"};
     };
     seen.wrong = {unreached(Subject::service, "web"), unreached(Subject::service, "db")};
