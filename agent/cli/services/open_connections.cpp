@@ -140,7 +140,7 @@ close_open(const Console& console, const OpenConnectionsPlan& plan, const OpenCo
     if (closed.value() > 0)
         console.err << "roster drain: warning: closed "
                     << count_connections_in_words(static_cast<std::int64_t>(closed.value()))
-                    << "; requests that were under way have failed\n";
+                    << "; requests that were in progress have failed\n";
     return {};
 }
 
@@ -165,8 +165,9 @@ int settle_connections(const Console& console, const OpenConnectionsPlan& plan) 
         return exit_ok;
     }
     if (open.gets_clients && (plan.wait_until || plan.closes))
-        return complain(
-            console, "drain", {exit_late, "its drain may have ended, and " + describe_open(open)});
+        return complain(console,
+                        "drain",
+                        {exit_late, "it may still get new clients, and " + describe_open(open)});
     if (plan.wait_until || plan.closes)
         return complain(
             console, "drain", {exit_late, "it stays out of service, but " + describe_open(open)});

@@ -114,9 +114,15 @@ std::string NameConflict::describe() const {
 
 Problems NameConflict::problems() const {
     if (!owner_address_) return {};
-    return {{.name = name_is_taken,
-             .text = "nothing is registered: " + describe(),
-             .next = "roster members"}};
+    Problems all{{.name = name_is_taken,
+                  .text = "nothing is registered: " + describe(),
+                  .next = "roster members"}};
+    if (is_waiting_ && !is_saved_)
+        all.push_back({.name = name_is_taken,
+                       .text = "cannot write " + file_.string() +
+                               ", so after a restart this clone may take the name of its original",
+                       .about = "file"});
+    return all;
 }
 
 coord::Task<void> NameConflict::tell(coord::Loop::Run run) {

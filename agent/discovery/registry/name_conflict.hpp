@@ -1,12 +1,12 @@
 #pragma once
-// What this agent knows and tells when another living agent has its node's name.
+// Remembers and reports that another living agent has the name of this node.
 //
 // Fed by:  Registrar, with what its Reconciler finds; the file "clone" in the data directory.
 // Read by: Registrar; the master, which follows /roster/namesakes and tells all hosts.
 // Thread:  agent.
 // Holds:   if the other agent has this node's id as well, this host is its clone. A clone writes
 //          the file, and does not claim the name until an operator has removed the file.
-// Fails:   a file that cannot be written is retried every second. The clone waits all the same.
+// Fails:   a file that cannot be written is a problem, and is retried every second. The clone waits all the same.
 
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"

@@ -67,8 +67,10 @@ TEST_F(NameConflictTest, a_clone_that_cannot_write_its_file_waits_all_the_same) 
     unsaved.note_owner(self);
 
     EXPECT_FALSE(unsaved.may_claim());
+    EXPECT_EQ(unsaved.problems().size(), 2U);
     std::filesystem::create_directory(directory / "missing");
     EXPECT_FALSE(unsaved.may_claim());
+    EXPECT_EQ(unsaved.problems().size(), 1U);
     EXPECT_TRUE(std::filesystem::exists(directory / "missing" / "clone"));
 }
 
