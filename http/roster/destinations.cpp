@@ -3,17 +3,19 @@
 
 #include "agent/discovery/connections/targets.hpp"
 #include "http/server/catalog_view.hpp"
+#include "http/server/gate.hpp"
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>
 
 #include <cmath>
+#include <optional>
 
 namespace http {
 
 coord::Task<Response> get_destinations(Api& api, const Request& request) {
     using agent::rights::Resource;
-    using Destinations = std::vector<agent::connections::Destination>;
+    using Destinations = std::optional<std::vector<agent::connections::Destination>>;
     json::array out;
     const auto service = api.catalog.find_whole(request.parameter);
     if (!service || request.principal->is_hidden(Resource::service, service->name))
@@ -24,7 +26,11 @@ coord::Task<Response> get_destinations(Api& api, const Request& request) {
     };
     const auto all = co_await api.agent.run<Destinations>(std::move(work), agent_patience);
     if (!all) co_return refuse_late();
-    for (const auto& one : *all) {
+    if (!*all)
+        co_return plain(
+            400,
+            "The service has too many instances and virtual names to list where connections go");
+    for (const auto& one : **all) {
         if (request.principal->is_hidden(Resource::node, one.node)) continue;
         const bool has_name = !one.name.empty();
         out.emplace_back(json::object{{"Name", has_name ? one.name + ".virtual" : ""},

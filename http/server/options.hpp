@@ -87,7 +87,9 @@ struct ServerOptions {
     std::function<std::optional<agent::net::Ipv4>(std::string_view service)> find_virtual =
         [](auto) { return std::nullopt; };
     // Where this host sends the connections to a service; agent thread.
-    std::function<std::vector<agent::connections::Destination>(const agent::catalog::ServiceView&)>
+    // It returns nothing if they are too many.
+    std::function<std::optional<std::vector<agent::connections::Destination>>(
+        const agent::catalog::ServiceView&)>
         explain_destinations =
             [](const auto&) { return std::vector<agent::connections::Destination>(); };
     // The file that declares the service with this id; agent thread.

@@ -234,6 +234,10 @@ Row read_destination(const JsonReader& in) {
 void print_destinations(const Console& console, const ServicesOptions& options) {
     const auto path = "/v1/roster/destinations/" + coord::percent_encode(options.name);
     auto read = read_objects(ApiClient(options.http_addr).get(path), read_destination);
+    constexpr int too_many = 400;
+    if (const auto* failure = std::get_if<ApiFailure>(&read);
+        failure != nullptr && failure->status == too_many)
+        console.err << "roster services: " << printable(failure->message) << "\n";
     auto* const rows = std::get_if<std::vector<Row>>(&read);
     if (rows == nullptr || rows->empty()) return;
     rows->insert(rows->begin(), {"FROM THIS HOST", "NODE", "ID", "ADDRESS", "SHARE", "REMARK"});

@@ -28,12 +28,17 @@ Parsed<SavedAddresses> load_addresses(const std::filesystem::path& path) {
     }
 }
 
-bool may_have_tag(const catalog::InstanceView& instance, const std::string& tag) {
-    const auto decides = [&](const Check& check) {
-        return catalog::is_same_name(check.definition.tag, tag);
-    };
-    return catalog::has_tag(instance, tag) ||
-           std::ranges::any_of(instance.record.checks(), decides);
+// The tags that an instance has, or that one of its checks decides about.
+std::set<std::string> list_possible_tags(const catalog::ServiceView& service) {
+    std::set<std::string> tags;
+    for (const auto& offered : catalog::find_offered(service, {catalog::Scope::plain})) {
+        for (const auto& instance : *offered.instances) {
+            for (const auto tag : instance.record.tags()) tags.insert(fold_case(tag));
+            for (const auto& check : instance.record.checks())
+                tags.insert(fold_case(check.definition.tag));
+        }
+    }
+    return tags;
 }
 
 }  // namespace
@@ -129,10 +134,8 @@ bool AddressStore::is_needed(const std::string& name) const {
     if (tag.empty()) return is_living(name) || book_.find(name) != nullptr;
     const auto view = options_.find(service);
     if (!view) return false;
-    for (const auto& offered : catalog::find_offered(*view, {catalog::Scope::plain}))
-        for (const auto& instance : *offered.instances)
-            if (may_have_tag(instance, tag)) return true;
-    return false;
+    if (std::exchange(tags_of_, view).lock() != view) tags_ = list_possible_tags(*view);
+    return tags_.contains(tag);
 }
 
 coord::Task<bool> AddressStore::catch_up() {

@@ -107,6 +107,9 @@ private:
     std::map<std::string, std::uint32_t> before_reboot_;  // numbers, by service
     HostAddresses own_{options_.config.range, [this](const auto& name) { return is_needed(name); }};
     std::string without_room_;  // the last name with a tag that got no address
+    // A program may ask for a wrong tag all the time, so the tags of the last service are kept.
+    mutable std::weak_ptr<const catalog::ServiceView> tags_of_;
+    mutable std::set<std::string> tags_;
     std::map<std::string, Clock::time_point> lacking_;  // living services without an address
     Clock::time_point connected_since_ = Clock::time_point::max();
     Clock::time_point published_at_;

@@ -15,9 +15,12 @@ void RedirectionBook::note_change(const std::string& service) {
     for (auto& name : find_names(service)) changed_.insert(std::move(name));
 }
 
-std::vector<Destination> RedirectionBook::explain(const catalog::ServiceView& service) const {
+std::optional<std::vector<Destination>>
+RedirectionBook::explain(const catalog::ServiceView& service) const {
+    const auto names = find_names(service.name);
+    if (names.size() * service.instances.size() > destinations_max) return std::nullopt;
     std::vector<Destination> all;
-    for (const auto& name : find_names(service.name)) {
+    for (const auto& name : names) {
         if (!names_.contains(name)) continue;
         const auto tag = split_name(name).tag;
         auto of_name = explain_targets(service, rules_, tag);
@@ -28,7 +31,7 @@ std::vector<Destination> RedirectionBook::explain(const catalog::ServiceView& se
             all.push_back(std::move(one));
         }
     }
-    if (!all.empty()) return all;
+    if (!all.empty() || rules_.unreachable.endpoints.empty()) return all;
     all = explain_targets(service, rules_, "");
     std::erase_if(all, [](const auto& one) { return !one.is_unreachable; });
     return all;

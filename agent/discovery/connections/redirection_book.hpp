@@ -51,7 +51,9 @@ public:
     // `map`: see HookReport; none: the hook has not replied. Returns what is to be published.
     std::optional<VirtualNames> settle(const Batch& batch, std::optional<std::uint32_t> map);
     // Returns the destinations of all names of the service. Without a name, only unreachable ones.
-    [[nodiscard]] std::vector<Destination> explain(const catalog::ServiceView& service) const;
+    // Returns nothing if the names times the instances exceed destinations_max.
+    [[nodiscard]] std::optional<std::vector<Destination>>
+    explain(const catalog::ServiceView& service) const;
 
 private:
     struct Entry {

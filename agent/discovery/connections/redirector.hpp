@@ -53,7 +53,8 @@ public:
     void publish(const Unreachable& unreachable);
     [[nodiscard]] Problems problems() const;
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
-    [[nodiscard]] std::vector<Destination> explain(const catalog::ServiceView& service) const {
+    [[nodiscard]] std::optional<std::vector<Destination>>
+    explain(const catalog::ServiceView& service) const {
         return book_.explain(service);
     }
 

@@ -13,6 +13,7 @@
 #include "agent/discovery/connections/slots.hpp"
 #include "agent/discovery/connections/unreachable.hpp"
 
+#include <cstddef>
 #include <optional>
 #include <set>
 #include <string>
@@ -32,7 +33,9 @@ Redirection choose_targets(net::Ipv4 address,
                            const TargetRules& rules,
                            const std::string& tag = {});
 
-// What one virtual name does with one instance, for the programs of the host.
+inline constexpr std::size_t destinations_max = 100'000;  // of a service
+
+// The share of an instance in the connections of this host's programs to a virtual name.
 struct Destination {
     std::string name = {};  // "primary.db"; empty: this host has no virtual name for the service
     std::string node;

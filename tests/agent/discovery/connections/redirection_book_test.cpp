@@ -60,6 +60,18 @@ TEST_F(RedirectionBookTest, replaces_nothing_before_the_catalog_is_current) {
     EXPECT_EQ(batch.how, Writing::changes);
 }
 
+TEST_F(RedirectionBookTest, refuses_to_explain_too_many_destinations) {
+    const std::vector<support::Instance> instances(1000, {{}, "10.0.0.1", 80});
+    const auto web = support::make_service("web", instances);
+    step();
+    EXPECT_EQ(book.explain(*web).value().size(), instances.size());
+
+    for (net::Ipv4 i = 1; i <= destinations_max / instances.size(); ++i)
+        book.take(VirtualAddresses{range, {{std::to_string(i) + ".web", {}, second + i}}});
+
+    EXPECT_FALSE(book.explain(*web));
+}
+
 TEST_F(RedirectionBookTest, writes_what_changes_after_a_start_without_the_core) {
     serve("web", 80, false);
     step();
