@@ -33,7 +33,7 @@ namespace {
 // An agent that follows a part of the catalog asks a server for the hosts of this many addresses.
 constexpr std::size_t learnt_callers_max = 10;
 
-// What the hosts have answered so far.
+// The answers of the hosts so far.
 struct ClientSearch {
     std::vector<agent::overview::InstanceAddress> addresses;
     std::map<std::string, std::vector<agent::overview::ClientUnit>> units = {};  // by host

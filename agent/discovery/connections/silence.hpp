@@ -85,7 +85,7 @@ public:
 
     void publish(const catalog::Publication& publication, Time now);
     // A program has failed to connect to these. `is_guess`: it may have been another port of their
-    // address; then only a refusal counts, and it is no problem. Report each of the tests.
+    // address; then only a refusal counts, and it is not reported. Report each of the tests.
     std::vector<Test> suspect(const std::set<host::Endpoint>& failed, bool is_guess, Time now);
     // Returns the endpoints at which a program may have failed, unless they were returned lately.
     std::set<host::Endpoint> guess(const boost::asio::ip::address& address, Time now);

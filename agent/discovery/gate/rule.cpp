@@ -46,7 +46,7 @@ struct Rest {
     std::map<std::string, std::size_t> left_on = {};  // staying or settling, by host
 };
 
-// What a service has left for the clients of one host.
+// The instances of a service that remain for the clients of one host.
 struct ClientView {
     std::size_t left = 0;
     bool misses_this_host = false;      // that of the request

@@ -68,7 +68,7 @@ public:
     [[nodiscard]] bool is_well(std::string_view service);
     // One service, also if it is well; nothing if it has no instances.
     [[nodiscard]] std::optional<Line> find(const std::string& service, const Reader& reader = {});
-    // Whatever its roles are, and whoever can reach it; nothing if it has no instances.
+    // Ignores roles and unreachable instances. Returns nothing if the service has no instances.
     [[nodiscard]] std::optional<std::size_t> count_serving(std::string_view service);
     [[nodiscard]] const bulletins::Bulletins& bulletins() const { return bulletins_; }
     [[nodiscard]] const MissedServices& expected() const { return expected_; }

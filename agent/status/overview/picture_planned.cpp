@@ -49,7 +49,7 @@ Picture::GoneServices Picture::find_gone() const {
         }
     }
     for (const auto& [instance, host, until_ms] : departures_) {
-        // What the master says of an absent host comes first.
+        // The master's report of an absent host comes first.
         const auto& absent = bulletins_.hosts.absent;
         const bool is_absent =
             !hosts_.contains(host) &&
