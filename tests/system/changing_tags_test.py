@@ -69,9 +69,10 @@ class TwoAgents(unittest.TestCase):
         new, server = self.start_redis("--replicaof", "127.0.0.1", str(old))
         (self.folder / "first/cache.toml").write_text(
             f'[[service]]\nname = "cache"\nid = "a"\nport = {old}\naddress = "127.0.0.1"\n'
-            f'[[service.check]]\nscript = "redis-cli -p {old} role | grep -qx master"\ninterval = "1s"\ntag = "primary"\n')
+            f'[[service.check]]\nscript = "redis-cli -p {old} role | head -1 | grep -qx master"\ninterval = "1s"\ntag = "primary"\n')
         done = roster(self.second, "register", "--name", "cache", "--id", "b", "--port", str(new), "--address", "127.0.0.1", "--tag", "v7",
-                      "--check-tcp", f":{new}", "--check-command", f"redis-cli -p {new} role | grep -qx master", "--check-tag", "primary", "--interval", "1s")
+                      "--check-tcp", f":{new}", "--check-command", f"redis-cli -p {new} role | head -1 | grep -qx master",
+                      "--check-tag", "primary", "--interval", "1s")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.await_tags("cache", {"a": ["primary"], "b": ["v7"]})
         wait_until("both are healthy", lambda: self.first.healthy_ports("cache") == sorted([old, new]))
@@ -100,7 +101,7 @@ class TwoAgents(unittest.TestCase):
         for name, check in ("cache", f'script = "redis-cli -p {port} ping | grep -qx PONG || exit 2"'), ("blind", f'tcp = ":{port}"'):
             (self.folder / f"first/{name}.toml").write_text(
                 f'[[service]]\nname = "{name}"\nport = {port}\naddress = "127.0.0.1"\n[[service.check]]\n{check}\n{times}'
-                f'[[service.check]]\nscript = "redis-cli -p {port} role | grep -qx master"\n{times}tag = "primary"\n')
+                f'[[service.check]]\nscript = "redis-cli -p {port} role | head -1 | grep -qx master"\n{times}tag = "primary"\n')
         for name in "cache", "blind":
             self.await_tags(name, {name: ["primary"]})
             wait_until("it passes", lambda name=name: self.first.healthy_ports(name))
