@@ -193,10 +193,13 @@ class Redirecting(Case):
         (GROUPS / "some").mkdir()
         agent = self.start(more=service(1000))
         leads_to({1000})
+        (pin,) = PINS.glob("*/connect4")
+        link = pin.stat().st_ino
         with counted_draws() as counts:
             agent.kill()
             agent = self.start('virtual = true\nrange = "198.18.0.0/16"', more=service(1000))
             leads_to({UNTOUCHED}, "198.19.0.1")
+        self.assertEqual(pin.stat().st_ino, link, "two programs have been attached at once")
         self.assertEqual(set(counts), {1000})
         agent.kill()
         agent = self.start('virtual = true\nrange = "100.99.0.0/16"\ncgroup = "/some"', more=service(1000))

@@ -171,6 +171,13 @@ Handle attach(const Handle& program, const Handle& cgroup, ::bpf_attach_type cal
     return Handle(attributes.must(BPF_LINK_CREATE, "attach a BPF program to the control group"));
 }
 
+void replace_program(const Handle& link, const Handle& program) {
+    Attributes attributes;
+    attributes->link_update.link_fd = number_of(link);
+    attributes->link_update.new_prog_fd = number_of(program);
+    attributes.must(BPF_LINK_UPDATE, "replace a BPF program");
+}
+
 void detach(const Handle& link) {
     if (!link.is_open()) return;
     Attributes attributes;

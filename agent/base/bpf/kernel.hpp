@@ -57,7 +57,8 @@ Handle load_program(const char* name, ::bpf_attach_type call, const std::vector<
 
 // The program runs for the control group and all below it, as long as the link exists.
 Handle attach(const Handle& program, const Handle& cgroup, ::bpf_attach_type call);
-void detach(const Handle& link);  // if it is open
+void replace_program(const Handle& link, const Handle& program);  // No call runs both.
+void detach(const Handle& link);                                  // if it is open
 
 struct LinkState {
     std::uint64_t cgroup = 0;  // the inode of its directory; 0: it is gone, or there is no link

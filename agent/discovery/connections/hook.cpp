@@ -182,8 +182,13 @@ void Hook::attach(const bpf::Handle& cgroup) {
                                  udp_addresses_.get()};
     for (const auto& call : hooked_calls) {
         const auto old = bpf::open_pin(pinned_.folder / call.pin);
-        bpf::pin(bpf::attach(load_hook_program(call, options), cgroup, call.type),
-                 pinned_.folder / call.pin);
+        const auto program = load_hook_program(call, options);
+        // A second program would take the first one's target for a real address, and forget its origin.
+        if (bpf::read_link(old).cgroup == cgroup_id(cgroup)) {
+            bpf::replace_program(old, program);
+            continue;
+        }
+        bpf::pin(bpf::attach(program, cgroup, call.type), pinned_.folder / call.pin);
         bpf::detach(old);
     }
     map_.emplace(std::move(slots), config_.range);

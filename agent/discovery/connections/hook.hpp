@@ -4,7 +4,7 @@
 // Fed by:  the root duty, with the requests of Redirector.
 // Thread:  one at a time; it waits for the kernel.
 // Holds:   the hook outlives this object and its process. The first request replaces the programs
-//          and keeps the map: the new ones are attached before the old ones go.
+//          and keeps the map. No call finds the hook missing meanwhile.
 // Fails:   a hook that cannot be attached as configured is removed, or its instances would go stale.
 //          One that is attached stays if a system call fails, such as for lack of memory.
 
