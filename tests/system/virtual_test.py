@@ -302,6 +302,24 @@ class WithOtherFeatures(Case):
             self.assertEqual(ask(client, second, to), to)
         self.assertEqual(direct.getpeername(), (HERE, 1000))
 
+    def test_a_udp_socket_gets_a_new_source_address_only_for_an_instance_in_another_network(self):
+        other = "10.8.0.1"
+        subprocess.run(f"ip address add {other}/32 dev lo".split(), check=True)
+        self.addCleanup(subprocess.run, f"ip address delete {other}/32 dev lo".split(), check=True)
+        agent = self.start()
+        register(agent, 1000)
+        leads_to({1000})
+        clients = [self.enterContext(socket.socket(family, socket.SOCK_DGRAM)) for family in (socket.AF_INET, socket.AF_INET6)]
+        clients[0].connect((WEB, 53)), clients[1].connect((f"::ffff:{WEB}", 53))
+        sources = [client.getsockname() for client in clients]
+
+        register(agent, 2000), agent.put("/v1/agent/service/deregister/web-1000")
+        wait_until("they have moved", lambda: all(client.getpeername()[1] == 2000 for client in clients))
+        self.assertEqual([client.getsockname() for client in clients], sources)
+
+        register(agent, 3000, address=other), agent.put("/v1/agent/service/deregister/web-2000")
+        wait_until("they have the other address", lambda: all(client.getsockname()[0].endswith(other) for client in clients))
+
     def test_an_instance_that_refuses_is_left_out_and_named_until_it_accepts(self):
         def fails():
             with socket.socket() as client:  # The kernel forgets the port of a blocking socket.

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstddef>
+#include <cstdint>
 #include <linux/capability.h>
 #include <netinet/in.h>
 #include <set>
@@ -29,17 +30,43 @@ bool must_move(const SocketOrigin& origin, const RedirectionsByAddress& changed)
     return std::ranges::none_of(of_containers, is_its) && std::ranges::none_of(of_host, is_its);
 }
 
-// The hook draws again, or refuses. A socket for IPv6 takes this form of an address, too.
-bool connect_again(int socket, const SocketOrigin& origin) {
-    const auto [address, port] = unpack_endpoint(origin.asked);
+// A socket for IPv6 takes this form of an address, too.
+bool connect_to_packed(int socket, std::uint64_t endpoint) {
+    const auto [address, port] = unpack_endpoint(endpoint);
     const ::sockaddr_in to{AF_INET, htons(port), {htonl(address)}, {}};
-    const auto connect = [&] {
-        return ::connect(socket, reinterpret_cast<const ::sockaddr*>(&to), sizeof to) == 0;
-    };
-    if (connect()) return true;
-    // The socket has kept the source address 127.0.0.1, which cannot leave the host.
+    return ::connect(socket, reinterpret_cast<const ::sockaddr*>(&to), sizeof to) == 0;
+}
+
+net::Ipv4 read_source_address(int socket) {
+    ::sockaddr_in6 own{};
+    ::socklen_t size = sizeof own;
+    ::getsockname(socket, reinterpret_cast<::sockaddr*>(&own), &size);
+    // sockaddr_in has its address in the place of sin6_flowinfo.
+    return ntohl(own.sin6_family == AF_INET ? own.sin6_flowinfo : own.sin6_addr.s6_addr32[3]);
+}
+
+// Whether a new socket of this network namespace would reach the target from another address.
+bool has_stale_source(int socket, std::uint64_t target) {
+    int device = 0;  // A disconnect would end the socket's binding to it.
+    ::socklen_t size = sizeof device;
+    ::getsockopt(socket, SOL_SOCKET, SO_BINDTOIFINDEX, &device, &size);
+    const bpf::Handle fresh(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    if (device != 0 || !connect_to_packed(fresh.get(), target)) return false;
+    const auto kept = read_source_address(socket);
+    const auto wanted = read_source_address(fresh.get());
+    return kept != wanted && !is_loopback(kept) && !is_loopback(wanted);
+}
+
+// The hook draws again, or refuses. The socket keeps its source address, which might not suit the new
+// instance; the kernel itself refuses only 127.0.0.1. A disconnect frees that address and the port.
+void connect_again(int socket, const bpf::Handle& origins, SocketOrigin origin, bool is_here) {
+    const bool needs_new_source = connect_to_packed(socket, origin.asked)
+                                      ? is_here && bpf::read_of_socket(origins, socket, &origin) &&
+                                            has_stale_source(socket, origin.target)
+                                      : errno == EINVAL;
     const ::sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
-    return errno == EINVAL && ::connect(socket, &nowhere, sizeof nowhere) == 0 && connect();
+    if (needs_new_source && ::connect(socket, &nowhere, sizeof nowhere) == 0)
+        connect_to_packed(socket, origin.asked);
 }
 
 }  // namespace
@@ -49,14 +76,14 @@ bool move_udp_sockets(const std::string& cgroup,
                       const RedirectionsByAddress& changed) {
     auto processes = host::list_group_processes(cgroup);
     if (!processes.here.empty()) processes.elsewhere[""] = std::move(processes.here);
-    const auto move = [&](int socket) {
-        SocketOrigin origin;
-        if (bpf::read_of_socket(origins, socket, &origin) && must_move(origin, changed))
-            connect_again(socket, origin);
-        return true;
-    };
     std::size_t unseen = 0;
     for (const auto& [network, inside] : processes.elsewhere) {
+        const auto move = [&, is_here = network.empty()](int socket) {
+            SocketOrigin origin;
+            if (bpf::read_of_socket(origins, socket, &origin) && must_move(origin, changed))
+                connect_again(socket, origins, origin, is_here);
+            return true;
+        };
         std::set<std::uint64_t> inodes;
         for (const auto& socket : host::list_connections_of(inside.front(), host::Transport::udp))
             inodes.insert(socket.inode);
