@@ -499,6 +499,19 @@ class RootHelper(Case):
         self.assertEqual(udp.getpeername(), (HERE, 2000))
         agent.kill()
 
+    def test_the_agent_advises_a_restart_of_an_older_helper_that_cannot_read_its_request(self):
+        def answer():
+            with contextlib.suppress(OSError):
+                while True:
+                    with self.listener.accept()[0] as client, client.makefile("rb") as request:
+                        request.readline()
+                        client.sendall(b"-the request is malformed")
+
+        threading.Thread(target=answer, daemon=True).start()
+        self.addCleanup(self.listener.shutdown, socket.SHUT_RDWR)
+
+        self.reports(self.start_agent(), "systemctl restart roster-host")
+
     def test_slow_sinks_delay_no_change_and_their_commands_lack_the_capabilities(self):
         sinks = "".join(
             f"""[[sink]]\nname = "s{n}"\nkind = "exec"\nservices = ["web"]\nas_root = true\ntimeout = "60s"

@@ -189,7 +189,9 @@ coord::Task<coord::Parsed<std::string>> RootWork::ask(std::string verb, std::str
     if (!reply.value) co_return advise_setup("the root helper does not answer: " + reply.error);
     if (reply.value->starts_with('+')) co_return DutyReply{reply.value->substr(1), {}};
     if (!reply.value->starts_with('-')) co_return advise_setup(host::invalid_helper_reply);
-    const auto why = reply.value->substr(1);
+    auto why = reply.value->substr(1);
+    if (why.ends_with(" is malformed"))
+        why += "; if the root helper is older than the agent, run 'systemctl restart roster-host'";
     co_return DutyReply{{}, why, why == unprivileged_reply ? needs_setup : std::errc()};
 }
 
