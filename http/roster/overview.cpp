@@ -10,6 +10,7 @@
 #include "http/server/catalog_view.hpp"
 #include "http/server/event_feed.hpp"
 #include "http/server/json.hpp"
+#include "http/server/proxy.hpp"
 #include "http/server/read.hpp"
 
 #include <boost/asio/this_coro.hpp>
@@ -98,8 +99,12 @@ json::object encode(const overview::Overview& all) {
     return out;
 }
 
-// An agent that follows only a part answers itself only if no server does.
+// An agent that follows only a part answers itself only if no server does, or can know its state.
 void admit_partial_sight(const Api& api, overview::Overview& known) {
+    if (has_unpublished_problem(api)) {
+        known.text = "Of what this host follows: " + known.text;
+        return;
+    }
     overview::Line line{.subject = overview::Subject::host,
                         .name = api.options.node,
                         .host = api.options.node,

@@ -2,6 +2,7 @@
 
 #include "agent/consul/consul_store.hpp"
 #include "agent/discovery/following/following.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
@@ -72,6 +73,18 @@ std::optional<Response> receive_passed(const Api& api, Request& request) {
     if (request.find_header(passed_header) != "token")
         request.principal = api.gate.make_anonymous();
     return std::nullopt;
+}
+
+bool has_unpublished_problem(const Api& api) {
+    const auto& own = api.picture.own();
+    if (own.refused_since_ms || own.stalled_since_ms) return false;  // The servers have it too.
+    const auto has = [](const agent::Problems& problems, std::string_view name) {
+        return std::ranges::find(problems, name, &agent::Problem::name) != problems.end();
+    };
+    if (has(own.problems, agent::name_is_taken)) return true;
+    if (!has(own.problems, agent::registration_is_refused)) return false;
+    const auto node = api.catalog.find_node(own.node);
+    return !node || !has(node->record.problems, agent::registration_is_refused);
 }
 
 std::chrono::milliseconds wait_at_server(const Api& api, const Request& request) {

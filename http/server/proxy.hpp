@@ -37,6 +37,9 @@ bool needs_core(const Request& request);
 // it lacks the core that the sender needs.
 std::optional<Response> receive_passed(const Api& api, Request& request);
 
+// Whether this host has a problem that no server can show, because its node is not registered.
+bool has_unpublished_problem(const Api& api);
+
 // A blocking query waits a minute at most at a server, so that a silent one is noticed.
 std::chrono::milliseconds wait_at_server(const Api& api, const Request& request);
 agent::net::HttpRequest to_pass_on(const Api& api, const Request& request);

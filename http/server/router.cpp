@@ -99,6 +99,8 @@ coord::Task<std::optional<Response>> look_beyond(Api& api, Sight sight, const Re
     }
     if (sight == Sight::host && agent::catalog::is_same_name(request.parameter, api.options.node))
         co_return std::nullopt;
+    if (sight == Sight::overview && has_unpublished_problem(api) && !is_passed(request))
+        co_return std::nullopt;
     auto response = co_await api.proxy->pass(request, sight == Sight::stream);
     if (sight == Sight::overview && response.status == 503 && !is_passed(request))
         co_return std::nullopt;

@@ -313,6 +313,10 @@ class Mended(unittest.TestCase):
         with mock.patch("faults.members", lambda turn: turn.site.hosts[1:2]):
             self.assert_script_holds(script, 35, "problem host_cloned")
 
+    def test_a_clone_that_follows_what_it_asks_for_shows_its_own_problem(self):
+        with mock.patch("faults.members", lambda turn: turn.site.hosts[1:2]):
+            self.assert_script_holds(faults.clone, 5, "problem host_cloned", features=["asked"])
+
     def test_a_host_says_that_it_was_revoked_and_others_that_its_agent_was_stopped(self):
         async def script(turn):
             await commands.revoke(turn)
