@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import re
 import shutil
 import signal
@@ -109,9 +110,11 @@ async def program_on_loopback(turn: Turn) -> None:
 async def program_flaps(turn: Turn) -> None:
     async def flap() -> None:
         state = turn.choose(("ended", "failing"))
-        while True:
+        for failures in itertools.count():
             instance.change(state=state)
-            await asyncio.sleep(turn.chance.uniform(1, 4))
+            # Until the third failure, nothing shows that they are one fault.
+            with turn.world.fault("returned", list_reported(instance)) if failures < 2 else contextlib.nullcontext():
+                await asyncio.sleep(turn.chance.uniform(1, 4))
             instance.change(state="serving")
             await asyncio.sleep(turn.chance.uniform(2, 6))
 

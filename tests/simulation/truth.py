@@ -65,6 +65,8 @@ def note_cores(world: World) -> None:
                                                            if are_connected(site, each) for one in find_majority(site) for other in find_majority(each)))
         world.note("servers apart", site, not all(reaches(one, other, PEER_PORT) for one, other in itertools.permutations(find_majority(site), 2)))
         site.halted_since = math.inf if may_have_majority(site) else min(site.halted_since, world.now)
+        for host in site.hosts:
+            host.cut_off_since = min(host.cut_off_since, world.now) if not has_core(host) or loses_packets(host) else math.inf
         if not find_majority(site) and site.without_core is None:
             site.without_core = Fault("returned", world.now)
             world.history.faults.append(site.without_core)
@@ -128,7 +130,7 @@ def is_expected(instance: Instance, client: Host) -> bool:
     # Without a core, answers stay. And the only instance of a service is held.
     is_alone = sum(other.service == instance.service and other.host.site is site for other in world.instances) == 1
     is_held = is_alone and not instance.source and served > instance.host.changed - 3 > client.changed and has_core(client)
-    stays = served > max(site.halted_since - 3, instance.host.changed)
+    stays = served > max(site.halted_since - 3, instance.host.changed) and instance.host.cut_off_since > site.halted_since - 3
     return (is_known and (is_held or stays) and site is client.site and reaches(client, instance.host, instance.port)
             and all(host.is_member and not host.has_left for host in publishers(instance)))
 
@@ -253,7 +255,8 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
         if living and all(map(may_be_kept_out, living)):
             since += world.plan.settings.time(event, "status") if event == "unreachable" else math.inf if request.way == "connection" else 0
     since = max(since, recovery)
-    if event == "role" and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored)):
+    if (event == "role" and request.way != "connection"
+            and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored))):
         since = target.changed if client is not target.host else since  # Nothing excuses that a host gives back a role which it has seen end.
     is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
     on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned)) or any(world.now < each.host.job_until for each in concerned)

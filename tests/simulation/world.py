@@ -58,6 +58,7 @@ class Host:
         self.has_ended_itself = False  # its agent, without a reason
         self.has_left = False  # Its agent was stopped on purpose.
         self.has_had_core = False  # for certain, since its agent has started
+        self.cut_off_since = math.inf  # from the core, perhaps
         self.is_member, self.token = False, ""
         self.is_revoked = False  # for certain
         self.is_taken = False  # by a step, so that no other one changes its power or its agent
