@@ -85,14 +85,25 @@ OpenConnections look_at_connections(const OpenConnectionsPlan& plan) {
                                                         : failure->message};
 }
 
+void pause_between_looks(std::chrono::steady_clock::duration time) {
+    boost::asio::io_context io;
+    boost::asio::steady_timer(io, time).wait();
+}
+
+// However long the first look takes, short connections get a second one.
+OpenConnections find_lasting_connections(const OpenConnectionsPlan& plan) {
+    if (auto open = look_at_connections(plan); open.is_clear()) return open;
+    pause_between_looks(second_look_after);
+    return look_at_connections(plan);
+}
+
 OpenConnections watch_connections(const OpenConnectionsPlan& plan,
                                   std::chrono::steady_clock::time_point until) {
     for (;;) {
         auto open = look_at_connections(plan);
         const auto now = std::chrono::steady_clock::now();
         if (open.is_clear() || now >= until) return open;
-        boost::asio::io_context io;
-        boost::asio::steady_timer(io, std::min(now + connections_pause, until)).wait();
+        pause_between_looks(std::min(now + connections_pause, until) - now);
     }
 }
 
@@ -147,8 +158,8 @@ close_open(const Console& console, const OpenConnectionsPlan& plan, const OpenCo
 }  // namespace
 
 int settle_connections(const Console& console, const OpenConnectionsPlan& plan) {
-    const auto soon = [] { return std::chrono::steady_clock::now() + second_look_after; };
-    auto open = watch_connections(plan, plan.wait_until.value_or(soon()));
+    auto open = plan.wait_until ? watch_connections(plan, *plan.wait_until)
+                                : find_lasting_connections(plan);
     if (plan.closes && open.count > 0 && !open.gets_clients) {
         if (const auto why = close_open(console, plan, open); !why.empty())
             return complain(console,
@@ -156,7 +167,7 @@ int settle_connections(const Console& console, const OpenConnectionsPlan& plan) 
                             {exit_failed,
                              "it stays out of service, but " + describe_open(open) +
                                  "\nCannot close them: " + why});
-        open = watch_connections(plan, soon());
+        open = find_lasting_connections(plan);
     }
     if (open.is_clear()) {
         if (open.is_listed)
