@@ -14,6 +14,7 @@ import threading
 import time
 
 NO_ADDRESS = "no address"  # as in outage_judge.py, which the hosts do not have
+MOVED = "moved"  # Roster has connected a UDP socket to another instance during the request.
 POOL = 4  # connections
 
 
@@ -119,8 +120,13 @@ class Client:
             connected.settimeout(self.timeout)
             connected.connect(address)
             self.kept.append(connected)
-        self.kept[0].send(b"?")
-        body, sender = self.kept[0].recvfrom(100)
+        instance = self.kept[0].getpeername()
+        try:
+            self.kept[0].send(b"?")
+            body, sender = self.kept[0].recvfrom(100)
+        finally:
+            if self.kept[0].getpeername() != instance:
+                self.asked = MOVED
         return "200" if sender == address else f"reply from {sender}", body
 
 

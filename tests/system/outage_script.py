@@ -14,8 +14,10 @@ from typing import Any
 import machines
 from guarantees import Settings
 from installed_hosts import InstalledHost
+from outage_clients import MOVED
 from outage_hosts import CLIENTS, LASTING, NAMED_PORTS, PAUSE, SERVICES, SEVERAL, TIMEOUT, YOUNG, Site
 from outage_judge import Fault, History, Request, Violation, describe_requests, describe_status, explains, failures, judge
+from readings import ask
 from roster import PATIENCE
 from ten_hosts import kill, on_each, unplugged
 
@@ -48,6 +50,8 @@ class Step:
         """Adds what the script knows of the cause. All services with several instances drain before they stop."""
         request = request._replace(also_told_by=frozenset([request.host] * (request.way == "balancer")), can_alert=len(self.cut_off) < 2,
                                    sections=("Wrong", *["OnPurpose"] * (not self.faults), *["Notices"] * (request.service in YOUNG)))
+        if not self.faults and request.error.startswith(MOVED):
+            return request._replace(event="unchecked")  # docs/guarantees.md names this exception.
         if self.work and self.work.begun <= request.begun <= self.work.ended and request.service in SEVERAL:
             return request._replace(event="planned", since=self.work.begun, has_instance=True)
         if not self.faults:
@@ -305,11 +309,20 @@ class Script:
                 machines.run("nsenter", f"--net=/proc/{host.pid}/ns/net", "nft", "delete table inet firewall")
 
     def instance_resets(self) -> None:
+        """The advice leads to a client's host, which shows the cause. The judge counts the alerts."""
+        def is_advised() -> bool:
+            return any(line.get("Elsewhere", "").endswith(f"roster services {name}") for line in self.lines("instance_unreachable")[host.name])
+
+        def has_alert() -> bool:
+            return any(alert.at > self.step.history.begun and alert.finding.get("kind") == "instance_unreachable" for alert in self.site.alerts)
+
         name = self.service("web", "api")
         host = self.host([number for number in SERVICES[name].hosts if number not in CLIENTS])
         with self.resetting(name, host):
             said = self.site.hosts[1].roster("services", name, fails=None).stdout
             assert "refuses" in said, said
+            self.expect("the advice names a client's host", is_advised, 2)
+            self.expect("an alert comes", lambda: self.hasty or has_alert(), SETTINGS.alerts_after + 5)
 
     def gate_with_unreachable(self) -> None:
         """The only instance that clients can reach must not be drained. The other one may."""
@@ -333,10 +346,15 @@ class Script:
             yield
 
     def killed_without_majority(self) -> None:
+        def is_left_out(client: InstalledHost) -> bool:
+            answer = ask(client, f"/v1/health/service/{name}?passing&stale")
+            return bool(answer) and all(entry["Node"]["Node"] != host.name for entry in answer)
+
         name, host = self.instance("web", "mq")
         with self.no_majority(), self.fault("ended"):
             self.step.in_reach = SEVERAL
             kill(host, name)
+            self.expect("the clients' hosts leave it out", lambda: all(is_left_out(self.site.hosts[number]) for number in CLIENTS), 10)
             self.hold()
             host.run("systemctl", "restart", name)
 
@@ -404,9 +422,9 @@ class Script:
         assert self.hasty or found == ["flapping"], f"the alerts are {found}"
 
     def connected_mq(self, protocol: str) -> InstalledHost:
-        """Returns a host whose instance of mq has such a socket of a client."""
+        """Returns the host whose instance of mq has most such sockets. One with few may have only those of single requests."""
         sockets = "".join(self.site.hosts[number].run("ss", "-Hn", f"--{protocol}", "state", "established").stdout for number in CLIENTS)
-        return self.host([number for number in SERVICES["mq"].hosts if f"{self.site.hosts[number].address}:{SERVICES['mq'].port}" in sockets])
+        return self.host([max(SERVICES["mq"].hosts, key=lambda number: sockets.count(f"{self.site.hosts[number].address}:{SERVICES['mq'].port}"))])
 
     def udp_instance_lost(self) -> None:
         host = self.connected_mq("udp")
@@ -576,8 +594,7 @@ class Script:
     def pool_drained(self) -> None:
         """The drain names the pools. Then the program lets them go, or the command closes them."""
         host, flag = self.connected_mq("tcp"), self.service("--connections", "--close")
-        warning = host.roster("drain", "mq").stderr
-        self.expect(f"the drain names the clients: {warning}", lambda: "clients.service" in warning, 0)
+        self.expect("the drain names the clients' unit", lambda: "clients.service" in host.roster("drain", "mq").stderr, 5)
         if flag == "--connections":
             host.run("touch", "/run/mq.closing")
         said = host.roster("drain", "mq", flag)
