@@ -342,6 +342,16 @@ class OneAgent(PageTest):
 
         browser.wait_for("they are counted", lambda: any(re.search(r"\w\s*3$", row) for row in browser.texts("section:has(.number) tbody tr")))
 
+    def test_an_instance_with_the_name_of_its_service_is_gone_but_the_service_is_not(self):
+        self.start()
+        for id in "web", "web-2":
+            register(self.agent, "web", id)
+        self.agent.put("/v1/agent/service/deregister/web")
+
+        browser.open(self.url)
+
+        browser.wait_for("the row says which", lambda: "the instance on host1 is gone" in self.cells("web"))
+
     def test_a_missed_service_has_a_row_and_a_view_that_says_how_to_forget_it(self):
         self.start()
         self.type_in_shell("roster expect billing 2")
