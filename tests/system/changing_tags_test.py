@@ -112,7 +112,8 @@ class TwoAgents(unittest.TestCase):
 
         pause(server)
         wait_until("status names both", lambda: causes() == {("cache", "hung"), ("blind", "tag_check_timeout")})
-        self.assertEqual((tags_of(self.first, "cache"), self.first.healthy_ports("cache")), ({"cache": []}, []))
+        self.await_tags("cache", {"cache": []})
+        self.assertEqual(self.first.healthy_ports("cache"), [])
         self.first.put("/v1/agent/service/maintenance/blind?enable=true")
         wait_until("a drained instance is no problem", lambda: causes() == {("cache", "hung")})
         server.send_signal(signal.SIGCONT)

@@ -22,7 +22,7 @@ class Clones(BareHosts):
         return wait_until("its node is registered", lambda: self.node_ids(host).get(host.name))
 
     def problems(self, host):
-        return {(line["Name"], line["Problem"]) for line in json.loads(host.roster("status", "--json", fails=None).stdout)["Wrong"]}
+        return {(line["Name"], line.get("Problem")) for line in json.loads(host.roster("status", "--json", fails=None).stdout)["Wrong"]}
 
     def test_a_copy_of_a_joined_host_is_reported_everywhere_and_waits_for_an_operator(self):
         first, second, copy = self.hosts

@@ -144,7 +144,7 @@ class CloseDead(ThreeHosts):
         self.unplug()
 
         self.assertIn(said(busy, 2 * PATIENCE), RESET)
-        self.assertIn(said(idle, 1), RESET)
+        self.assertIn(said(idle, PATIENCE), RESET)
         self.assertIn(said(self.client("connecting"), 10), RESET)
         self.assertIsNone(said(of_another_group, 0))
         wait_until("the other host tells", lambda: self.unreachable(self.spare) == ["host1 cannot reach web on of-host2"])

@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -143,7 +144,7 @@ class Drain(unittest.TestCase):
         client = self.enterContext(socket.create_connection(listener.getsockname()))
         self.near.put("/v1/agent/service/register", {"Name": "db", "Address": "127.0.0.1", "Port": listener.getsockname()[1]})
         self.enterContext(listener.accept()[0])
-        self.assertRegex(self.roster(0, "drain", "db"), r"(?s)warning: .*\n +near .* 1\n")
+        wait_until("the command names the client", lambda: re.search(r"(?s)warning: .*\n +near .* 1\n", self.roster(0, "drain", "db")))
         return client
 
     def test_the_command_can_wait_for_connections(self):
@@ -153,7 +154,7 @@ class Drain(unittest.TestCase):
         self.assertNotIn("warning", self.roster(0, "drain", "db", "--connections"))
 
     def test_connections_to_the_core_do_not_hold_up_the_drain_of_a_server(self):
-        self.roster(0, "drain", "--node", "near", "--connections", "--wait", "5s")
+        self.roster(0, "drain", "--node", "near", "--connections")
 
     @needs.root
     def test_the_command_can_close_connections(self):

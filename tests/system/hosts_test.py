@@ -92,8 +92,7 @@ class AbsentHosts(BareHosts):
         for host in (drained, client):
             host.run("curl", "-fsS", "-X", "PUT", "127.0.0.1:8500/v1/agent/leave", check=True)
 
-        line = wait_until("it is a problem", lambda: self.find_line(server, "Wrong", client.name), 30, every=0.5)
-        self.assertEqual(line["Problem"], "agent_stopped")
+        wait_until("it is a problem", lambda: (self.find_line(server, "Wrong", client.name) or {}).get("Problem") == "agent_stopped", 30, every=0.5)
         self.assertEqual(self.find_line(server, "OnPurpose", drained.name)["UntilMs"], 0)
 
     def test_the_next_master_says_that_the_last_one_is_lost(self):

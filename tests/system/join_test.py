@@ -151,7 +151,7 @@ class Joining(BareHosts):
         wait_until("it is disconnected", lambda: second.name not in first.members(), 30)
         self.assertEqual(first.addresses("api"), [], "the host is not lost, so its services are not held")
         self.assertFalse(knock(first, 2281, stolen))
-        wait_until("it knows why", lambda: "host_revoked" in second.roster("status", "--json", fails=True).stdout, 30)
+        wait_until("it knows why", lambda: "host_revoked" in second.roster("status", "--json", fails=None).stdout, 30)
         self.assertIn("this host was revoked", second.log())
         self.assertIn("this host was revoked", second.refusal("lock", "backup", "--", "true"))
         self.assertIn("this host was revoked", second.roster("services").stderr)

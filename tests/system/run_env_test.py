@@ -124,9 +124,9 @@ class OneAtATime(unittest.TestCase):
         (dead,) = [port for port, runner in zip((81, 82, 83), self.runners, strict=True) if runner.poll()]
         wait_until("status says who waits", lambda: self.overview().count(f"app-{dead}@") == 2, 30)
         wait_until("its permit has ended", lambda: f"restart of app-{dead}" not in self.overview(), 30)
-        (line,) = wait_until("status fails", lambda: json.loads(self.overview())["Wrong"])
-        self.assertEqual(line["Instance"], f"app-{dead}")
-        self.assertRegex(line["Why"], "exit code 3 .* key color")
+        cause = "exit code 3 after a change of the key color"
+        wait_until("status names the key",
+                   lambda: [line["Instance"] for line in json.loads(self.overview())["Wrong"] if cause in line["Why"]] == [f"app-{dead}"])
         self.assertEqual(len(self.starts("bad")), 1)
         self.assertIn(f"waits: app-{dead}@", (self.folder / "said").read_text())
 

@@ -214,7 +214,7 @@ class Redirecting(Case):
 
 class WithOtherFeatures(Case):
     def listen(self):
-        server = self.enterContext(socket.create_server((HERE, 0)))
+        server = self.enterContext(socket.create_server((HERE, 0), backlog=4096))  # Nothing accepts, and a full queue is silent.
         return server.getsockname()[1]
 
     def address(self, agent, name):
@@ -334,12 +334,11 @@ class WithOtherFeatures(Case):
 
         wait_until("it is left out", lambda: not fails() and draws() == {good}, every=0.02)
 
-        self.assertEqual(shown(), {f"{HERE}:{good}": (100, False), f"{HERE}:1000": (0, True)})
+        wait_until("it is named", lambda: shown() == {f"{HERE}:{good}": (100, False), f"{HERE}:1000": (0, True)})
         table = subprocess.run([BINARY, "services", "web", "--http-addr", f"127.0.0.1:{agent.http_port}"], capture_output=True, text=True).stdout
         self.assertRegex(table, rf"web.virtual +one +web-1000 +{HERE}:1000 +none +\w")
-        metrics = agent.get("/metrics").body.decode()
         for sample in 'roster_virtual_targets{name="web"} 1', "roster_unreachable_instances 1", f'address="{HERE}:1000",why="refused"}} 1':
-            self.assertIn(sample, metrics)
+            wait_until(sample, lambda sample=sample: sample in agent.get("/metrics").body.decode())
         self.enterContext(socket.create_server((HERE, 1000)))
         leads_to({good, 1000})
 
@@ -487,6 +486,7 @@ class RootHelper(Case):
         self.start_helper()
         agent = self.start_agent(more=service(1000))
         leads_to({1000})
+        agent.kill()  # It would write its own instance again.
         udp = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
         udp.connect((WEB, 53))
         with socket.socket() as tcp:
@@ -497,7 +497,6 @@ class RootHelper(Case):
         self.ask(f"redirect c{int.from_bytes(socket.inet_aton(WEB))} 1 {here} 2000 1 0 ")
 
         self.assertEqual(udp.getpeername(), (HERE, 2000))
-        agent.kill()
 
     def test_the_agent_advises_a_restart_of_an_older_helper_that_cannot_read_its_request(self):
         def answer():

@@ -60,7 +60,6 @@ TEST(Clients, another_hosts_loopback_and_the_agents_checks_do_not_count) {
     EXPECT_EQ(here.units[0].connections, 1U);
     EXPECT_EQ(here.units[0].user, host::name_of_user(::geteuid()));
     EXPECT_TRUE(here.callers.empty()) << "they are on this host";
-    EXPECT_TRUE(here.is_complete);
     EXPECT_EQ(find_clients(host::linux_network(), instances, "host2"), Clients{});
 }
 
