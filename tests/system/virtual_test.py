@@ -329,8 +329,9 @@ class WithOtherFeatures(Case):
             return {row["Address"]: (row["Percent"], row["Unreachable"]) for row in agent.get("/v1/roster/destinations/web").json()}
 
         agent, good = self.start(), self.listen()
-        register(agent, good), register(agent, 1000), register(agent, 1001, "unused")
+        register(agent, good), register(agent, 1000)
         leads_to({good, 1000})
+        register(agent, 1001, "unused")  # Together with web, it would get the first number.
 
         wait_until("it is left out", lambda: not fails() and draws() == {good}, every=0.02)
 
