@@ -68,7 +68,8 @@ async def play_steps(world: World, steps: tuple[Step, ...]) -> bool:
 async def live(world: World) -> None:
     try:
         async with asyncio.timeout(SETUP_MAX):
-            await fleet.set_up(world)
+            with world.fault("ended", set(fleet.PORTS)):  # A program may start seconds after its agent.
+                await fleet.set_up(world)
     except TimeoutError:
         return world.compare("the setup", f"it is not done after {SETUP_MAX} s", "nothing has failed")
     world.story.clear()

@@ -261,6 +261,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
     on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned)) or any(world.now < each.host.job_until for each in concerned)
     is_young = (not world.has("expect") or request.service == "new") and event in ("down", "lost")
+    on_purpose = on_purpose or is_young and any(not instance.host.is_member for instance in concerned)  # It was revoked.
     facts = {"has target" if target else "no target", *["no core"] * (not has_core(client))}
     facts |= {"other site"} if any(instance.host.site is not site for instance in ([target] if target else living)) else set()
     facts |= {"external instances"} if target and any(each.host not in each.host.site.hosts for each in world.instances
@@ -270,6 +271,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
     told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()
     told_by |= {target.host.node} if target and event == "unreachable" else set()
+    told_by |= {instance.host.node for instance in concerned if is_young and is_cut_off(instance.host)}  # The list of notices is short.
     told_by |= {host.node for instance in concerned if instance.source for host in publishers(instance)}
     told_by |= {each.name for each in world.sites if any(instance.host.site is each is not site for instance in concerned)}
     if event == "ill" and request.way == "connection":  # The instance has left the answers, so only its own site has a problem.
