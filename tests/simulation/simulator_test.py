@@ -286,6 +286,17 @@ class Mended(unittest.TestCase):
 
         self.assert_told(self.assert_script_holds(script, 1, hosts=2, features=["alerts"], kept_out=60), "found service web: flapping")
 
+    def test_a_primary_that_loses_its_role_again_and_again_has_an_alert_and_is_not_kept_out(self):
+        async def script(turn):
+            [primary] = [instance for instance in find_instances(turn, "db") if instance.is_primary]
+            with turn.world.fault("returned", {"db"}):
+                for state in ["failing", "serving"] * 6:
+                    primary.change(state=state)
+                    await asyncio.sleep(2 if state == "failing" else 4)
+            turn.world.compare("the answer", await read_addresses(primary.host, "primary.db.service"), [primary.host.address])
+
+        self.assert_told(self.assert_script_holds(script, 1, hosts=2, features=["primary", "alerts"], kept_out=60), "found service db: flapping")
+
     def test_an_instance_that_is_kept_out_returns_if_clients_cannot_reach_the_other_one(self):
         async def script(turn):
             other, flapping = find_instances(turn, "web")

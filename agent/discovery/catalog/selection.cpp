@@ -345,7 +345,11 @@ std::chrono::seconds longest_ttl(const config::DnsConfig& config, const ServiceV
 std::string explain(const Choice& choice) {
     const auto& instance = *choice.instance;
     switch (choice.rule) {
-        case Rule::chosen: return "";
+        case Rule::chosen:
+            return instance.health == Health::critical &&
+                           is_only_kept_out(instance, Health::warning)
+                       ? "it is flapping, but no other instance is left"
+                       : "";
         case Rule::held:
             return instance.hold == Hold::last ? "its host is lost, and no other instance is left"
                                                : "its host is lost, and many others of the service";

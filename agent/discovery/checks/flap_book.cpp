@@ -59,12 +59,16 @@ void FlapBook::note(Failure failure, Time now) {
         series = {};
         series.first_at = now;
     }
-    const bool is_counted = series.count > 0 && !failure.did_serve &&
-                            series.last.registered_ms == failure.registered_ms;
+    // One outage may fail the check of a role first, and then another one.
+    const bool goes_on = !failure.did_serve || (series.last.is_of_role && !failure.is_of_role);
+    const bool is_counted =
+        series.count > 0 && goes_on && series.last.registered_ms == failure.registered_ms;
     series.last = std::move(failure);
     if (is_counted) return;
     series.last_at = now;
-    if (++series.count < flaps_from || series.last.is_reported || series.last.id.empty()) return;
+    const auto& last = series.last;
+    if (++series.count < flaps_from || last.is_reported || last.is_of_role || last.id.empty())
+        return;
     series.time_out = std::min(
         std::max<std::chrono::milliseconds>(2 * series.time_out, first_time_out), time_out_max_);
     series.out_until = now + series.time_out;

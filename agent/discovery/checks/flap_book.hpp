@@ -37,6 +37,7 @@ public:
         bool did_serve = true;     // until now
         bool is_end = false;       // It is deregistered for this failure.
         bool is_reported = false;  // Its program has set a TTL check to critical.
+        bool is_of_role = false;   // It has only lost its role.
     };
 
     struct Series {

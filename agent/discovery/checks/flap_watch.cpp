@@ -77,15 +77,18 @@ void FlapWatch::note(const registry::Failing& failing) {
     const auto& service = instance->service.name;
     if (planned_.find_instance(node.name, service, id, options_.clock_ms()) != nullptr) return;
     std::erase_if(instance->checks, is_flap_check);
+    const auto role = check ? check->definition.tag : "";
+    const auto loss = role.empty() ? "" : "it has lost the tag " + role + " by ";
     book_.note({.id = id,
                 .service = service,
-                .why = check ? catalog::describe(*check) : end,
+                .why = check ? loss + catalog::describe(*check) : end,
                 .registered_ms = instance->registered_ms,
                 .did_serve = lasting_health(instance->checks) != Health::critical &&
                              aggregate(node) != Health::critical,
                 .is_end = !check,
                 .is_reported = check && check->definition.ttl.count() > 0 &&
-                               !options_.runner.timed_out(check->definition.id)},
+                               !options_.runner.timed_out(check->definition.id),
+                .is_of_role = !role.empty()},
                std::chrono::steady_clock::now());
     reviewing_.wake();
 }

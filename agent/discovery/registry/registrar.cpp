@@ -291,8 +291,10 @@ void Registrar::set_check_status(const std::string& check_id, CheckStatus status
     const auto bytes = status.output.size();
     const auto line = status.output.substr(0, status.output.find('\n'));
     if (auto check =
-            health == Health::critical && state.failing ? checks().get(check_id) : std::nullopt;
-        check && check->definition.tag.empty() && would_flip(*check, health)) {
+            health != Health::passing && state.failing ? checks().get(check_id) : std::nullopt;
+        check && would_flip(*check, health) &&
+        (check->definition.tag.empty() ? health == Health::critical
+                                       : is_role(check->definition.tag))) {
         check->status = status;
         state.failing({check->definition.service_id, check});
     }

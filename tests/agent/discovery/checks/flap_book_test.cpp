@@ -41,6 +41,20 @@ protected:
     FlapBook::Failure failure{.id = "web-1", .service = "web", .why = "exit code 47"};
 };
 
+TEST_F(FlapBookTest, an_outage_that_takes_a_role_first_counts_once_and_a_role_keeps_nothing_out) {
+    for (const bool is_of_role : {true, false, true, false}) {
+        failure.is_of_role = is_of_role;
+        fail(1);
+    }
+    EXPECT_FALSE(flaps());
+
+    failure.is_of_role = true;
+    fail(1);
+
+    EXPECT_TRUE(flaps());
+    EXPECT_FALSE(is_out());
+}
+
 TEST_F(FlapBookTest, tells_from_the_third_failure_with_the_count_until_it_is_calm) {
     book = FlapBook(std::chrono::seconds(0));
     fail(2);
