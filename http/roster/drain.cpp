@@ -3,9 +3,11 @@
 #include "agent/base/net/moment.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "agent/base/net/within.hpp"
+#include "agent/discovery/connections/hook_report.hpp"
 #include "agent/discovery/failover/site_store.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
+#include "agent/status/overview/picture.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/roster/drain_clients.hpp"
@@ -234,6 +236,7 @@ struct Waits {
     std::chrono::milliseconds cached{};  // how long DNS caches may do so
     // The longest; set once the drain is published.
     std::optional<std::chrono::milliseconds> ttl = {};
+    bool is_unpublished = false;  // by the agent of its host
 };
 
 Waits find_waits(const Api& api, const DrainTarget& target) {
@@ -257,10 +260,37 @@ Waits find_waits(const Api& api, const DrainTarget& target) {
                                   agent::registry::agents_follow_within);
         }
     }
-    if (is_answered) return {json::array{"the agent of host \"" + target.node + "\""}, {}};
+    if (is_answered)
+        return {json::array{"the agent of host \"" + target.node + "\""}, {}, {}, true};
     if (cached.count() <= 0) return {{}, {}, longest};
     const auto left = std::chrono::ceil<std::chrono::seconds>(cached);
     return {json::array{"DNS caches, for " + agent::net::short_duration(left)}, cached, longest};
+}
+
+// The hosts whose kernels go on with the instances that they last knew, because their root helper
+// fails or their agent is away.
+json::array find_stale_hooks(const Api& api, const Principal& who) {
+    constexpr std::size_t named_max = 100;
+    std::set<std::string> hosts;
+    for (const auto& [name, node] : api.catalog.nodes())
+        for (const auto& problem : node->record.problems)
+            if (problem.name == agent::connections::hook_fails) hosts.insert(node->record.name);
+    const auto& bulletins = api.picture.bulletins();
+    std::set<std::string_view> down;  // Nothing shows that of a host without a service.
+    for (const auto& finding : bulletins.ill.findings)
+        if (finding.kind == agent::bulletins::FindingKind::host_unreachable &&
+            finding.ended_ms == 0)
+            down.insert(finding.host);
+    for (const auto& absent : bulletins.hosts.absent) {
+        const bool is_lost = absent.why == agent::bulletins::Absence::lost;
+        if (absent.has_hook && (absent.stays_up || (is_lost && !down.contains(absent.node))))
+            hosts.insert(absent.node);
+    }
+    json::array named;
+    for (const auto& host : hosts)
+        if (named.size() < named_max && !who.is_hidden(agent::rights::Resource::node, host))
+            named.emplace_back(text(host));
+    return named;
 }
 
 // The sinks, on any host, that have not released the target yet, in words.
@@ -336,6 +366,9 @@ coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
     auto waits = find_waits(api, target);
     if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
     out["Waits"] = std::move(waits.reasons);
+    if (waits.is_unpublished) out["Unpublished"] = true;
+    if (auto stale = find_stale_hooks(api, *request.principal); !stale.empty())
+        out["StaleHosts"] = std::move(stale);
     out["CachedMs"] = waits.cached.count();
     if (waits.ttl && agent::failover::has_other_sites(api.catalog.sites())) {
         out["AskSites"] = true;

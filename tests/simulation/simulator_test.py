@@ -271,6 +271,17 @@ class Mended(unittest.TestCase):
                 story = self.assert_script_holds(script, 3, hosts=2, features=["connections"])
                 self.assertEqual(any("may lose requests" in line for line in story), is_warned)
 
+    def test_a_drain_names_a_host_whose_virtual_addresses_have_no_agent(self):
+        async def script(turn):
+            stopped = turn.world.simulator.spawn(faults.agent_stopped(turn))
+            await asyncio.sleep(5)
+            web = find_instances(turn, "web")[0]
+            await commands.work_drained(turn, [web], web.host, web.id)
+            await stopped
+
+        with mock.patch("faults.members", lambda turn: turn.site.hosts[-1:]):
+            self.assert_told(self.assert_script_holds(script, 20, features=["virtual"]), "cannot update their virtual addresses: east3")
+
     def test_an_instance_that_flaps_has_one_alert_and_is_kept_out_while_another_one_serves(self):
         async def script(turn):
             flapping, other = find_instances(turn, "web")

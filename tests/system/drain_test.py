@@ -136,7 +136,7 @@ class Drain(unittest.TestCase):
     def test_the_command_names_an_agent_that_does_not_answer(self):
         self.far.kill()
         said = self.roster(75, "drain", "--node", "far", "--wait", "1s")
-        self.assertIn('"far"', said)
+        self.assertIn("agent of far", said)
         self.assertIn("nowhere", self.roster(4, "drain", "--node", "nowhere"))
 
     def drain_with_a_connection(self):

@@ -31,6 +31,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds asking_pause{200};
 constexpr std::chrono::seconds wait_default{30};
+constexpr std::chrono::seconds published_within{5};
 constexpr std::chrono::seconds wait_after_caches{5};  // unless --wait is given
 
 // The target is a service by its id, the services of a unit, all of a host, or a site.
@@ -77,10 +78,12 @@ struct Target {
     std::vector<std::string> waits;      // why clients may still come
     std::chrono::milliseconds cached{};  // how long DNS caches may still have it
     bool is_host_drained = false;
-    std::int64_t now_ms = 0;          // by the cluster's clock; 0: unknown
-    std::string warning = {};         // of the gate
-    bool asks_sites = false;          // other sites have to confirm the drain
-    std::chrono::milliseconds ttl{};  // how long their DNS caches may have it after that
+    std::int64_t now_ms = 0;                    // by the cluster's clock; 0: unknown
+    std::string warning = {};                   // of the gate
+    bool asks_sites = false;                    // other sites have to confirm the drain
+    std::chrono::milliseconds ttl{};            // how long their DNS caches may have it after that
+    bool is_unpublished = false;                // The agent of its host has not applied the drain.
+    std::vector<std::string> stale_hosts = {};  // They cannot update their virtual addresses.
 };
 
 Target read_target(const JsonReader& in) {
@@ -92,7 +95,9 @@ Target read_target(const JsonReader& in) {
             in.number("NowMs"),
             in.text("Warning"),
             in.flag("AskSites"),
-            std::chrono::milliseconds(in.number("TtlMs"))};
+            std::chrono::milliseconds(in.number("TtlMs")),
+            in.flag("Unpublished"),
+            read_texts(in, "StaleHosts")};
 }
 
 std::string format_waits(const Target& target) {
@@ -190,6 +195,43 @@ private:
     Clock::time_point caches_expire_ = Clock::now();
 };
 
+int complain_of_unpublished(const Console& console, const Target& target) {
+    return complain(
+        console,
+        "drain",
+        {exit_late,
+         "the drain is not in force, so clients still come: it has ended, or the agent of " +
+             target.node + " has yet to publish it. See 'roster status'"});
+}
+
+void warn_of_stale_hosts(const Console& console, const Target& target) {
+    if (target.stale_hosts.empty()) return;
+    console.err << "roster drain: warning: clients may still come from hosts that cannot update "
+                   "their virtual addresses: "
+                << printable(join(target.stale_hosts)) << "\n";
+}
+
+// Another host's agent publishes its drains a moment later, unless it cannot write.
+int wait_until_published(const Console& console, const DrainOptions& options) {
+    const auto give_up = Clock::now() + published_within;
+    for (;;) {
+        const auto answer = ask(options, "GET", path_of(options));
+        // The question needs more rights than the drain.
+        if (const auto* failure = std::get_if<ApiFailure>(&answer))
+            return complain(console,
+                            "drain",
+                            {exit_ok, "warning: cannot confirm the drain: " + failure->message});
+        const auto& target = std::get<Target>(answer);
+        if (!target.is_unpublished) {
+            warn_of_stale_hosts(console, target);
+            return exit_ok;
+        }
+        if (Clock::now() >= give_up) return complain_of_unpublished(console, target);
+        boost::asio::io_context io;
+        boost::asio::steady_timer(io, asking_pause).wait();
+    }
+}
+
 // Waits until no new clients come. Returns the exit code. The drain of a `site` is in force already.
 int wait_for_clients(const Console& console,
                      const DrainOptions& options,
@@ -204,7 +246,10 @@ int wait_for_clients(const Console& console,
             return complain(console, "drain", *failure);
         auto& target = std::get<Target>(answer);
         sites.add_waits(options, give_up, target);
-        if (target.waits.empty()) return sites.conclude(console, options);
+        if (target.waits.empty()) {
+            warn_of_stale_hosts(console, target);
+            return sites.conclude(console, options);
+        }
         const auto now = Clock::now();
         if (!wait && target.cached.count() > 0)
             give_up = std::max(give_up, now + target.cached + wait_after_caches);
@@ -217,6 +262,8 @@ int wait_for_clients(const Console& console,
                              "the drain ended after " + net::short_duration(*until) +
                                  ", but clients may still come from: " + format_waits(target)});
         if (now >= give_up || is_cut) {
+            if (target.is_unpublished && !options.stopping)
+                return complain_of_unpublished(console, target);
             const auto waited =
                 wait && !is_cut ? *wait : std::chrono::floor<std::chrono::seconds>(now - begin);
             return complain(console,
@@ -453,8 +500,9 @@ int drain(const Console& console, const DrainOptions& options) {
     waiting.all = false;
     const auto wait = net::parse_duration(waiting.wait);
     const bool is_hasty = wait ? wait->count() == 0 : options.now;
-    if (is_hasty && !options.connections && !options.close) return exit_ok;
-    return wait_until_unused(console, waiting);
+    if (!is_hasty || options.connections || options.close)
+        return wait_until_unused(console, waiting);
+    return wait ? exit_ok : wait_until_published(console, waiting);
 }
 
 int undrain(const Console& console, const DrainOptions& options) {
@@ -572,8 +620,9 @@ void add_drain_command(CLI::App& app, Choice& choice) {
     auto* out = app.add_subcommand(
         "drain", "Take a service, host or site out, and wait until no new clients come");
     const auto options = add_target(*out, choice, drain);
-    out->add_flag(
-           "--now", options->now, "Maintenance: also remove its present clients; do not wait")
+    out->add_flag("--now",
+                  options->now,
+                  "Maintenance: also remove its present clients; do not wait for them")
         ->excludes("--site");
     out->add_flag("--stopping",
                   options->stopping,

@@ -64,6 +64,7 @@ struct AbsentHost {
     std::string version = {};                // of its agent
     bool was_server = false;
     bool stays_up = false;  // its agent was stopped, but the host was neither shut down nor drained
+    bool has_hook = false;  // it had virtual addresses, which go on working without the agent
 
     bool operator==(const AbsentHost&) const = default;
 };
@@ -238,6 +239,7 @@ constexpr auto fields_of(const AbsentHost*) {
         Field{&AbsentHost::version, {.znode = "version"}},
         Field{&AbsentHost::was_server, {.znode = "server"}},
         Field{&AbsentHost::stays_up, {.znode = "staysUp"}, {.optional = true}},
+        Field{&AbsentHost::has_hook, {.znode = "hasHook"}, {.optional = true}},
     };
 }
 constexpr auto fields_of(const Namesake*) {

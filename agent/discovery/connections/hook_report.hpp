@@ -10,6 +10,8 @@
 
 namespace agent::connections {
 
+inline constexpr const char* hook_fails = "hook_failing";  // a problem
+
 // The verbs of the root duty. The data of the first is a Writing, and the encoded redirections.
 inline constexpr const char* redirect_verb = "redirect";
 inline constexpr const char* unhook_verb = "unhook";

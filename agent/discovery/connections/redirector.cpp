@@ -35,11 +35,11 @@ std::string name_kernel_boot(const host::Clocks& clocks) {
 
 std::optional<Problem> find_hook_problem(const coord::Parsed<HookReport>& reply) {
     if (!reply.value)
-        return Problem{.name = "hook_failing",
+        return Problem{.name = hook_fails,
                        .text = "cannot update virtual addresses: " + reply.error,
                        .next_here = reply.code == needs_setup ? setup_command : ""};
     const auto& [map, trouble] = *reply.value;
-    if (map == 0) return Problem{"hook_failing", "virtual addresses are off: " + trouble};
+    if (map == 0) return Problem{hook_fails, "virtual addresses are off: " + trouble};
     if (trouble.empty()) return std::nullopt;
     return Problem{"hook_impaired", "virtual addresses: " + trouble};
 }
@@ -165,7 +165,7 @@ coord::Task<void> Redirector::remove_old_hook(coord::Loop::Run run) {
     const auto reply = co_await hook_table_.ask(unhook_verb, "");
     if (run.has_ended()) co_return;
     if (reply.value) co_return problem_.reset();
-    const Problem left{.name = "hook_failing",
+    const Problem left{.name = hook_fails,
                        .text = "cannot remove the virtual addresses: " + reply.error,
                        .next_here =
                            reply.code == needs_setup ? setup_command : "roster resolver remove"};

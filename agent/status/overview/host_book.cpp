@@ -50,6 +50,7 @@ judge_absent(HostRecord record, const SeenHost* last, Judged judged, std::int64_
     record.state = state;
     record.since_ms = now_ms;
     record.stays_up = last != nullptr && last->stays_up;
+    record.has_hook = last != nullptr && last->has_hook;
     if (was_here && last != nullptr) record.services = last->services;
     record.services.resize(std::min(record.services.size(), services_named_max));
     return record;
@@ -110,7 +111,8 @@ bulletins::HostsBulletin list_absent(const HostRecords& known, const SeenHosts& 
                                    record.services,
                                    record.version,
                                    record.is_server,
-                                   record.state == Presence::stopped && record.stays_up});
+                                   record.state == Presence::stopped && record.stays_up,
+                                   record.has_hook});
     }
     auto& absent = bulletin.absent;
     std::sort(absent.begin(), absent.end(), [](const auto& a, const auto& b) {

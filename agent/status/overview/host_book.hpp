@@ -42,7 +42,8 @@ struct HostRecord {
     std::vector<std::string> services = {};  // if it is gone: as last seen
     bool is_server = false;
     bool is_sidecar = false;
-    bool stays_up = false;  // as in AbsentHost
+    bool stays_up = false;  // these two: as in AbsentHost
+    bool has_hook = false;
 
     bool operator==(const HostRecord&) const = default;
 };
@@ -57,6 +58,7 @@ constexpr auto fields_of(const HostRecord*) {
         Field{&HostRecord::is_server, {.znode = "server"}},
         Field{&HostRecord::is_sidecar, {.znode = "sidecar"}, {.optional = true}},
         Field{&HostRecord::stays_up, {.znode = "staysUp"}, {.optional = true}},
+        Field{&HostRecord::has_hook, {.znode = "hasHook"}, {.optional = true}},
     };
 }
 std::string encode(const HostRecord& record);
@@ -73,6 +75,7 @@ struct SeenHost {
     bool is_server = false;
     bool is_sidecar = false;
     bool stays_up = false;
+    bool has_hook = false;
 };
 
 using HostRecords = std::map<std::string, HostRecord, std::less<>>;  // by node

@@ -16,6 +16,7 @@ void HostSightings::see(const NodeRecord& record) {
     host.is_sidecar = record.is_sidecar;
     host.is_leaving = record.leaving;
     host.stays_up = record.stays_up;
+    host.has_hook = !record.virtual_range.empty();
     if (record.leaving) {
         parting_.insert(record.name);
     } else {

@@ -99,7 +99,22 @@ TEST(DrainCommand, does_not_wait_for_maintenance) {
 
     EXPECT_EQ(ran.out, "draining host h1\n") << ran.err;
     EXPECT_EQ(fake.requests(),
-              (Requests{"GET /v1/roster/overview", "PUT /v1/roster/drain?node=_agent&now=true"}));
+              (Requests{"GET /v1/roster/overview",
+                        "PUT /v1/roster/drain?node=_agent&now=true",
+                        "GET /v1/roster/drain?node=h1"}));
+}
+
+TEST(DrainCommand, fails_if_the_agent_of_the_host_does_not_publish_the_drain) {
+    tests::FakeAgent fake([](const auto&, const auto&) {
+        return found(R"(,"Waits":["the agent"],"Unpublished":true)");
+    });
+
+    for (const auto* flag : {"--now", "--wait=1ms"}) {
+        const auto ran =
+            tests::run_command({"drain", "web/1", flag, "--http-addr", fake.address()});
+        EXPECT_EQ(ran.code, agent::cli::exit_late) << flag;
+        EXPECT_NE(ran.err.find("not in force"), std::string::npos) << ran.err;
+    }
 }
 
 TEST(DrainCommand, says_if_the_host_stays_drained) {
