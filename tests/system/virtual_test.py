@@ -10,6 +10,7 @@ import os
 import pathlib
 import select
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -20,7 +21,7 @@ import urllib.parse
 
 import cases
 import needs
-from roster import BINARY, PATIENCE, Agent, wait_until
+from roster import BINARY, PATIENCE, Agent, pause, wait_until
 
 INSIDE = "TEST_OWN_CONTROL_GROUP"
 PREPARE = """
@@ -498,6 +499,22 @@ class RootHelper(Case):
         self.ask(f"redirect c{int.from_bytes(socket.inet_aton(WEB))} 1 {here} 2000 1 0 ")
 
         self.assertEqual(udp.getpeername(), (HERE, 2000))
+
+    def test_status_services_and_drain_tell_of_a_helper_that_is_frozen(self):
+        helper = self.start_helper()
+        agent = self.start_agent(more=service(1000) + service(2000))
+        leads_to({1000, 2000})
+
+        pause(helper)
+
+        wait_until("the node has the problem", lambda: b"hook_failing" in agent.get("/v1/roster/overview").body)
+        wait_until("a drain would warn", lambda: agent.get("/v1/roster/drain/web-1000").json().get("StaleHosts") == ["one"])
+        drain = subprocess.run([BINARY, "drain", "web-1000", "--http-addr", f"127.0.0.1:{agent.http_port}"], capture_output=True, text=True)
+        self.assertRegex(drain.stderr, "warning: .*: one\n")
+        self.assertEqual([draws(), all(row["Why"] for row in agent.get("/v1/roster/destinations/web").json())], [{1000, 2000}, True])
+        helper.send_signal(signal.SIGCONT)
+        leads_to({2000})
+        agent.kill()
 
     def test_the_agent_advises_a_restart_of_an_older_helper_that_cannot_read_its_request(self):
         def answer():

@@ -13,6 +13,7 @@ namespace agent::connections {
 namespace {
 
 constexpr std::chrono::milliseconds hook_check_interval{1000};
+constexpr std::chrono::seconds hook_answers_within{3};
 // The root helper may have been ending just then.
 constexpr std::chrono::milliseconds first_retry_pause{20};
 // After a write, changes wait for four times its length, within these bounds.
@@ -104,7 +105,27 @@ std::vector<coord::Metric> Redirector::metrics() const {
     return metrics;
 }
 
-Problems Redirector::problems() const { return problem_ ? Problems{*problem_} : Problems(); }
+bool Redirector::is_overdue() const {
+    return asked_at_ && std::chrono::steady_clock::now() > *asked_at_ + hook_answers_within;
+}
+
+Problems Redirector::problems() const {
+    if (is_overdue() && (!problem_ || problem_->name != hook_fails))
+        return {{.name = hook_fails,
+                 .text = "cannot update virtual addresses: the root helper does not answer",
+                 .next_here = setup_command}};
+    return problem_ ? Problems{*problem_} : Problems();
+}
+
+std::optional<std::vector<Destination>>
+Redirector::explain(const catalog::ServiceView& service) const {
+    auto all = book_.explain(service);
+    if (!all || (was_answered_ && !is_overdue())) return all;
+    for (auto& one : *all)
+        if (!one.name.empty())
+            one.why = "not in force: this host cannot update its virtual addresses";
+    return all;
+}
 
 void Redirector::set_problem(std::optional<Problem> problem) {
     if (problem && problem != problem_)
@@ -123,10 +144,14 @@ coord::Task<coord::Parsed<HookReport>> Redirector::send(const RedirectionBook::B
 coord::Task<void> Redirector::keep_hook(coord::Loop::Run run) {
     const auto begun = std::chrono::steady_clock::now();
     const auto batch = book_.make_batch(begun);
+    asked_at_ = std::chrono::steady_clock::now();
     const auto reply = co_await send(batch);
     if (run.has_ended()) co_return;
+    const bool was_overdue = is_overdue();
+    asked_at_.reset();
     const auto map = reply.value ? std::optional(reply.value->map) : std::nullopt;
-    const bool is_first_failure = std::exchange(was_answered_, map.has_value()) && !map;
+    const bool is_first_failure =
+        std::exchange(was_answered_, map.has_value()) && !map && !was_overdue;
     if (!is_first_failure) set_problem(find_hook_problem(reply));
     if (settings_.connections.close_dead)
         untagged_.insert(batch.untagged.begin(), batch.untagged.end());

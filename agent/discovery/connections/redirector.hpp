@@ -21,6 +21,7 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
@@ -54,15 +55,14 @@ public:
     [[nodiscard]] Problems problems() const;
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
     [[nodiscard]] std::optional<std::vector<Destination>>
-    explain(const catalog::ServiceView& service) const {
-        return book_.explain(service);
-    }
+    explain(const catalog::ServiceView& service) const;
 
 private:
     coord::Task<void> keep_hook(coord::Loop::Run run);
     coord::Task<void> remove_old_hook(coord::Loop::Run run);
     coord::Task<coord::Parsed<HookReport>> send(const RedirectionBook::Batch& batch);
     void wake();
+    [[nodiscard]] bool is_overdue() const;  // the request that waits
     void count_targets(const RedirectionBook::Batch& batch);
     void set_problem(std::optional<Problem> problem);
 
@@ -77,7 +77,8 @@ private:
     std::map<std::string, std::size_t> target_counts_;  // by name
     Subscriber subscriber_;
     std::optional<Problem> problem_;
-    bool was_answered_ = true;  // the last request
+    std::optional<std::chrono::steady_clock::time_point> asked_at_;  // while a request waits
+    bool was_answered_ = true;                                       // the last request
     std::uint32_t last_map_ = 0;
     coord::Loop loop_;
 };
