@@ -67,7 +67,8 @@ connections::AddressStoreOptions address_options(const Identity& self,
                                              std::move(everything),
                                              std::bind_front(find_in_any_case, std::cref(catalog))};
     if (following == nullptr) return options;
-    options.boot = self.environment.clocks.boot_id();
+    // After a reboot, no program has an address.
+    options.origin += " " + self.environment.clocks.boot_id();
     options.always = self.config.catalog.always;
     options.follow = std::bind_front(&following::Following::read, following);
     return options;

@@ -356,13 +356,13 @@ class Mended(unittest.TestCase):
             outage = turn.world.simulator.spawn(faults.cut_power(turn, turn.site.servers))
             await asyncio.sleep(3)
             client = turn.site.hosts[-1]
-            before = await read_addresses(client, "web.virtual")
             with faults.host_fault(turn.world, [client]):
                 client.power_off()
                 await asyncio.sleep(3)
                 client.power_on()
                 await asyncio.sleep(8)
-            turn.world.compare("the address", [len(before), await read_addresses(client, "web.virtual")], [1, before])
+            found = [await read_addresses(client, f"{name}.virtual") for name in ("web", "missing")]
+            turn.world.compare("the addresses", [sum(one.startswith("198.") for one in addresses) for addresses in found], [1, 0])
             await outage
 
         self.assert_script_holds(script, 50, features=["virtual", "asked"])

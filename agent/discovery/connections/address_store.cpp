@@ -87,7 +87,7 @@ void AddressStore::activate() {
 void AddressStore::stop() {
     cache_.stop();
     saving_.stop();
-    save();
+    if (is_unsaved_) save();
 }
 
 // ---- records
@@ -188,8 +188,8 @@ coord::Task<std::optional<bool>> AddressStore::ask(std::string name) {
     const auto service = split_name(name).service;
     if (!is_addressable(service) || (!tag.empty() && !is_addressable(tag))) co_return false;
     const bool has_core = client_.state() == coord::SessionState::connected;
-    if (!has_core && !own_.contains(service) && before_reboot_.contains(service)) {
-        adopt(service, before_reboot_.at(service));
+    if (!has_core && options_.follow && !own_.contains(service) && options_.find(service)) {
+        adopt(service, 0);
         tell_changes();
     }
     if (options_.follow && !asked_.contains(service)) {
@@ -279,21 +279,13 @@ void AddressStore::restore() {
         coord::logger("agent.connections")
             .warn("saved virtual addresses ignored why=\"{}\"", saved.error);
     if (!saved.value) return;
-    if (saved.value->origin != name_origin()) {
-        if (!options_.follow || !saved.value->origin.starts_with(options_.origin + " ")) return;
-        before_reboot_ = saved.value->numbers;
-        tell_changes();       // Lookups wait for the first publication.
-        is_unsaved_ = false;  // The file must outlast a further reboot.
+    if (saved.value->origin != options_.origin) {
+        if (options_.follow) tell_changes();  // Lookups wait for the first publication.
         return;
     }
     for (const auto* numbers : {&saved.value->numbers, &saved.value->tagged})
         for (const auto& [name, number] : *numbers) adopt(name, number);
     tell_changes();
-}
-
-// After a reboot no program has an address, so no service needs to be followed.
-std::string AddressStore::name_origin() const {
-    return options_.follow ? options_.origin + " " + options_.boot : options_.origin;
 }
 
 void AddressStore::adopt(const std::string& name, std::uint32_t number) {
@@ -309,9 +301,9 @@ void AddressStore::adopt(const std::string& name, std::uint32_t number) {
 
 // Saves at once after a quiet second: a crash must not lose an address that a program has.
 void AddressStore::save() {
-    if (!std::exchange(is_unsaved_, false)) return;
+    is_unsaved_ = false;
     saving_.rest(std::chrono::seconds(1 + own_.numbers().size() / 10'000));
-    SavedAddresses saved{name_origin(), {}};
+    SavedAddresses saved{options_.origin, {}};
     for (const auto& [name, number] : own_.numbers())
         (is_addressable(name) ? saved.numbers : saved.tagged).emplace(name, number);
     disk_.post([saved = std::move(saved), file = options_.file, fault = not_saved_] {

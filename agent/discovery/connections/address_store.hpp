@@ -8,8 +8,8 @@
 // Holds:   it does nothing unless this host has `virtual = true`, or the master calls activate().
 //          With `follow = "asked"` it follows only the services of `always`, and those that ask()
 //          has named since the host booted: a program may keep an address for ever. Without the
-//          core, ask() takes the number from before the reboot. A service keeps its address while its
-//          record is damaged.
+//          core, ask() gives a spare number to a service that the catalog has. A service keeps its
+//          address while its record is damaged.
 // Fails:   a file that cannot be read is ignored. Missing addresses are problems.
 
 #include "agent/base/config/settings/connections.hpp"
@@ -44,7 +44,6 @@ struct AddressStoreOptions {
     // Only with `follow = "asked"`: makes the catalog follow a service, and waits until it is read.
     std::function<coord::Task<bool>(std::string service)> follow = {};
     std::vector<std::string> always = {};  // patterns
-    std::string boot = {};                 // of the host
 };
 
 class AddressStore {
@@ -83,7 +82,6 @@ private:
 
     [[nodiscard]] Parsed<StoredAddress> read(const std::string& service,
                                              const coord::CachedZnode& znode) const;
-    [[nodiscard]] std::string name_origin() const;
     void restore();
     void adopt(const std::string& name, std::uint32_t number);
     void take(const std::vector<coord::Change<StoredAddress>>& changes);
@@ -104,7 +102,6 @@ private:
     AddressBook book_;
     std::set<std::string, catalog::AnyCaseOrder> living_;  // services with instances, as spelled
     std::set<std::string> asked_;
-    std::map<std::string, std::uint32_t> before_reboot_;  // numbers, by service
     HostAddresses own_{options_.config.range, [this](const auto& name) { return is_needed(name); }};
     std::string without_room_;  // the last name with a tag that got no address
     // A program may ask for a wrong tag all the time, so the tags of the last service are kept.
