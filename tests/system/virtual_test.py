@@ -230,6 +230,8 @@ class WithOtherFeatures(Case):
         register(agent, old, "db", Tags=["primary"])
         plain, primary = self.address(agent, "db"), self.address(agent, "Primary.db")
         self.assertEqual([agent.dig(f"{name}.virtual.roster.internal")[0] for name in ("other.db", "primary.none", "a.primary.db")], ["NXDOMAIN"] * 3)
+        resolve = [BINARY, "resolve", "primary.db.virtual", "--domain=roster.internal", f"--dns-addr=127.0.0.1:{agent.dns_port}"]
+        self.assertIn(primary, subprocess.run(resolve, capture_output=True, text=True).stdout.split())
         by_tag, by_name = self.connect(primary), self.connect(plain)
 
         register(agent, old, "db")

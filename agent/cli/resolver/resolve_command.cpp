@@ -29,9 +29,9 @@ bool is_short(const std::string& name) {
     return dots == 0 || (dots == 1 && name.starts_with('_') && !name.ends_with('.'));
 }
 
-// So is "web.virtual".
+// So are "web.virtual" and "primary.db.virtual".
 bool is_short_virtual(const std::string& name) {
-    return name.ends_with(".virtual") && std::count(name.begin(), name.end(), '.') == 1;
+    return name.ends_with(".virtual") && std::count(name.begin(), name.end(), '.') <= 2;
 }
 
 std::variant<std::string, ApiFailure> ask_for_domain(const ApiClient& api) {

@@ -138,7 +138,13 @@ coord::Task<bool> AddressKeeper::State::write(coord::Loop::Run run) {
     if (run.has_ended()) co_return false;
     const bool is_read = co_await store.catch_up();
     if (run.has_ended() || !is_read || !is_needed()) co_return false;
-    if (!root) co_return root.error() == coord::Errc::no_node;  // The store has just created it.
+    if (!root && root.error() == coord::Errc::no_node) {
+        const auto made = co_await client.ensure_path(std::string(virtual_root));
+        if (run.has_ended()) co_return false;
+        term->refusal = made || !is_current ? "" : made.error().message();
+        co_return made.has_value();
+    }
+    if (!root) co_return false;
     const auto written_at = static_cast<std::int64_t>(root->stat.mzxid);
     if (!bulletins::may_replace(root->data, written_at, term->fence)) co_return false;
     auto ops = plan(*term, *root);

@@ -59,6 +59,7 @@ AddressStore::AddressStore(coord::Client& client,
              1,
              mirror_.callbacks(),
              options_.follow ? coord::Following::chosen : coord::Following::everything) {
+    cache_.take_missing_root_as_empty();  // Only the master may create it.
     mirror_.subscribe([this](const auto& step) { take(step->changes); });
 }
 
