@@ -16,6 +16,9 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::chrono::minutes look_every{10};
+// A larger difference may be reported, and it may be the server's clock that is then corrected.
+constexpr milliseconds reported_min{4000};
+constexpr std::chrono::seconds wrong_look_every{20};
 constexpr milliseconds wrong_min{2000};
 constexpr std::size_t confirmations = 5;
 constexpr milliseconds step_remembered = std::chrono::hours(1);
@@ -123,7 +126,10 @@ Task<void> EnsembleClock::State::measure() {
         pauses.reset();
     } else if (written) {
         differing += is_first ? confirmations : 1;
-        look_after(pauses.next());
+        const milliseconds pause = pauses.next();
+        look_after(std::chrono::abs(noticed) < reported_min
+                       ? pause
+                       : std::min<milliseconds>(pause, wrong_look_every));
     }
     tell();
 }

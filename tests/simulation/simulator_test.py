@@ -348,6 +348,15 @@ class Mended(unittest.TestCase):
         with mock.patch("faults.members", lambda turn: turn.site.hosts[1:]):
             self.assert_script_holds(script, 45, "problem host_revoked", "problem agent_stopped", hosts=2, features=["invited", "alerts"])
 
+    def test_no_host_stays_wrong_when_the_clock_of_a_server_is_corrected_after_its_start(self):
+        async def script(turn):
+            stepping = turn.world.simulator.spawn(faults.step_clock(turn, turn.site.servers[0], -90))
+            await asyncio.sleep(1)
+            await commands.restart_agents(turn)
+            await stepping
+
+        self.assert_script_holds(script, 150, "problem clock_wrong", hosts=2)
+
     def test_no_host_is_wrong_when_all_clocks_step(self):
         self.assert_told(self.assert_script_holds(lambda turn: faults.step_clock(turn, turn.site, 3600), 40), "clock", times=1)
 
