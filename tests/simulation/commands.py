@@ -126,7 +126,7 @@ async def work_drained(turn: Turn, instances: list[Instance], host: Host, *what:
     world, drains = turn.world, [("drain", instance.id) for instance in instances]
     for instance in instances:
         instance.change(is_drained=None)
-    begun, is_own = world.now, host is instances[0].host and host.has_agent
+    begun, is_own = world.now, host is instances[0].host and host.has_agent and not truth.may_have_majority(host.site)
     result = await write(turn, host, drains, True, "drain", *what, *turn.choose(DRAIN_FLAGS))
     if is_own and max(host.changed + 5, host.site.halted_since + 5) < begun and host.free_bytes and result.code != 128 + signal.SIGINT:
         world.compare(f"the exit code of a drain on {host.name} without the core", result.code, LATE)
