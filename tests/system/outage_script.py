@@ -330,9 +330,9 @@ class Script:
         with self.resetting("api", unreachable):
             said = reachable.run("curl", "-s", "-w", " %{http_code}", "-X", "PUT", "localhost:8500/v1/roster/drain/api?if_safe").stdout
             warning = unreachable.roster("drain", "api").stderr
-            for host in reachable, unreachable:
-                host.roster("undrain", "api")
-            assert said.endswith(" 412") and "cannot reach" in said and not warning, f"{said}; {warning}"
+        for host in reachable, unreachable:  # A client's host tests only the instances in the answers, so the firewall goes first.
+            host.roster("undrain", "api")
+        assert said.endswith(" 412") and "cannot reach" in said and not warning, f"{said}; {warning}"
 
     @contextlib.contextmanager
     def no_majority(self) -> Iterator[None]:
