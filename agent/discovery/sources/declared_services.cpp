@@ -49,6 +49,8 @@ void DeclaredServices::configure(config::ServicesFile configured,
 
 void DeclaredServices::start() {
     directory_.start();
+    // Units may be reported before apply() runs. Without its rule, a unit would lose its service.
+    take_declarations();
     std::vector<ServiceDefinition> registered;
     for (const auto& [id, service] : registrar_.services()) {
         if (service.source == Source::unit) registered.push_back(service.definition);
@@ -89,7 +91,7 @@ std::vector<config::Repairable> DeclaredServices::list_repairables() const {
     return all;
 }
 
-coord::Task<std::string> DeclaredServices::apply() {
+config::ServicesFile DeclaredServices::take_declarations() {
     const auto& in_files = directory_.declared();
     auto services = configured_.services;
     services.insert(services.end(), in_files.services.begin(), in_files.services.end());
@@ -107,11 +109,16 @@ coord::Task<std::string> DeclaredServices::apply() {
         services.begin(), services.end(), [](const auto& service) { return service.unit.empty(); });
     units_.set_rules({of_units, services.end()});
     services.erase(of_units, services.end());
+    return {std::move(services), std::move(checks)};
+}
+
+coord::Task<std::string> DeclaredServices::apply() {
+    auto rest = take_declarations();
     // The services that a broken file declared before this start are unknown, so nothing is deregistered.
     const auto undeclared =
         directory_.is_whole() ? registry::Undeclared::removed : registry::Undeclared::kept;
-    const auto verdict =
-        co_await registrar_.apply_config(std::move(services), std::move(checks), undeclared);
+    const auto verdict = co_await registrar_.apply_config(
+        std::move(rest.services), std::move(rest.node_checks), undeclared);
     auto faults = find_repair_faults();
     file_fault_ = faults.substr(0, faults.find('\n'));
     if (!faults.empty()) coord::logger("agent").warn("a repair cannot run: {}", file_fault_);

@@ -71,6 +71,8 @@ public:
     [[nodiscard]] Problems problems() const;
 
 private:
+    // Sets the rules for units and repairs. Returns the services without a unit, and the checks.
+    config::ServicesFile take_declarations();
     [[nodiscard]] std::string find_repair_faults() const;
     void check_unit_repairs();
     void carry_out(const UnitOrders& orders);

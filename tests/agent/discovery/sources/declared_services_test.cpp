@@ -14,6 +14,34 @@ namespace {
 
 using Ids = std::vector<std::string>;
 
+// Reports web.service within start(), as a bus does that answers faster than the agent reads.
+struct QuickSystemd final : host::Systemd {
+    struct Units final : host::Units {
+        explicit Units(host::UnitReports told) : reports(std::move(told)) {}
+        void start() override {
+            host::Unit unit;
+            unit.name = "web.service";
+            unit.active_state = "active";
+            reports.loaded(unit);
+            reports.settled();
+        }
+        void stop() override {}
+        void look_at(const std::string&) override {}
+        [[nodiscard]] bool is_shutting_down() const override { return false; }
+
+        host::UnitReports reports;
+    };
+
+    std::unique_ptr<host::Units> make_units(boost::asio::io_context&,
+                                            host::UnitReports reports) override {
+        return std::make_unique<Units>(std::move(reports));
+    }
+    std::unique_ptr<host::ShutdownDelay> make_shutdown_delay(boost::asio::io_context&,
+                                                             host::ShutdownEvents) override {
+        return nullptr;
+    }
+};
+
 struct DeclaredServicesTest : testing::Test {
     DeclaredServicesTest() {
         std::ofstream((directory / "web.toml").string())
@@ -81,6 +109,33 @@ TEST_F(DeclaredServicesTest, what_is_no_longer_declared_is_deregistered) {
 
     EXPECT_EQ(coord::run_task(io, declared.apply()), "");
     EXPECT_TRUE(await({"web"}));
+}
+
+TEST(DeclaredServicesStart, a_restored_service_stays_if_its_unit_is_reported_at_once) {
+    const coord::TemporaryDirectory directory;
+    std::ofstream((directory / "web.toml").string())
+        << "[[service]]\nname = \"web\"\nport = 80\nunit = \"web.service\"\n";
+    const coord::RunningCore core{quick_core()};
+    boost::asio::io_context io;
+    RunningAgent agent{io, {.connect = address_of(core)}};
+    agent.start();
+    auto restored = test_service("web", "web");
+    restored.unit = "web.service";
+    ASSERT_FALSE(
+        coord::run_task(io, agent.registrar().register_service(restored, Source::unit, true)));
+    QuickSystemd systemd;
+    DeclaredServices declared{
+        io,
+        systemd,
+        host::linux_network(),
+        agent.registrar(),
+        {directory.path(), config::Scripts::refused, [](const auto&, const auto&) {}}};
+
+    declared.start();
+
+    EXPECT_EQ(coord::run_task(io, declared.apply()), "");
+    EXPECT_TRUE(agent.registrar().services().contains("web"));
+    declared.stop();
 }
 
 }  // namespace
