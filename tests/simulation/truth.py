@@ -228,7 +228,8 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
                 default=0)
     hosts = [client, *([] if not target else publishers(target) if target.source else target.host.site.servers)]
     recovery = find_recovery(*hosts)
-    if not target and any(instance.served.get(client, 0) > instance.changed and instance.host.site is site for instance in living):
+    if not target and any(instance.served.get(client, 0) > max(instance.changed, instance.host.changed) and instance.host.site is site
+                          for instance in living):
         recovery = client.changed + world.plan.settings.time("returned", "virtual")
     elif not target and living:
         recovery = find_recovery(client, *(instance.host for instance in living))
