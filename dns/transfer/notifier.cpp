@@ -138,9 +138,11 @@ void Notifier::State::take(Secondary& secondary, Octets reply) {
         TsigVerifier verifier(*secondary.target.key, notification.mac);
         if (!verifier.verify(reply, *message, now())) return ignored.add();
     }
-    if (!std::exchange(notification.pending, false)) return;
-    waiting.add(-1);
+    if (!notification.pending) return;
     (message->rcode == 0 ? answered : refused).add();
+    if (notification.attempts == 0) return;  // The reply is about the SOA before the newest.
+    notification.pending = false;
+    waiting.add(-1);
 }
 
 coord::Task<void> Notifier::State::receive(Secondary& secondary,

@@ -119,6 +119,19 @@ TEST_F(Notifying, retransmits_the_new_soa_until_the_secondary_replies) {
     EXPECT_EQ(metric("roster_dns_notifies_total", "answered"), 1);
 }
 
+TEST_F(Notifying, sends_a_serial_that_comes_before_the_reply_to_the_last_one) {
+    open();
+    notifier->notify({notice("roster.internal", 7)});
+    auto message = await();
+
+    notifier->notify({notice("roster.internal", 8)});
+    answer(message);
+
+    const auto serial = [&] { return message.section(MessageSection::answer)[0].rdata[5]; };
+    while (serial() == 7) message = await();
+    EXPECT_EQ(serial(), 8);
+}
+
 TEST_F(Notifying, sends_only_the_newest_serial_of_each_zone) {
     open();
     for (char serial = 1; serial <= 9; ++serial) {
