@@ -90,8 +90,12 @@ class Importing(BareHosts):
         def dig(name, kind):
             return self.other.run(*DIG, f"@{self.host.address}", "-p", "8653", "+noall", "+answer", name, kind).stdout.split()
 
+        def read_web():
+            (web,) = json.loads(self.curl("catalog/service/web", "-H", "Host: any.example", port=8550))
+            return web if web["NodeMeta"] else None
+
         wait_until("the script has passed", lambda: all("IN" in dig(f"{name}.service.consul", "A") for name in ("db", "web")), 30)
-        (web,) = json.loads(self.curl("catalog/service/web", "-H", "Host: any.example", port=8550))
+        web = wait_until("its node has its metadata", read_web, 30)  # Consul's server may list a node before its agent has described it.
         web["NodeMeta"].pop("consul-network-segment", None)
         return [dig("db.service.consul", "SRV"), dig("v1.2.web.service.east.consul", "SRV"), dig("old-1.node.consul", "A"),
                 [web[key] for key in ("Node", "Address", "Datacenter", "NodeMeta", "ServicePort", "ServiceTags", "ServiceMeta")],
