@@ -35,6 +35,7 @@ KNOWN = [
 # The same issues name these faults too. They need neither systemd nor a real kernel, but no step causes them, or no rule notices them.
 UNDETECTED = [
     "After a restore, instances that are younger than the backup leave the answers (issue 71).",
+    "The instances of a server with a full disk stay in the answers when they fail or are drained (issue 71).",
     "One entry of the tree can end all agents (issue 71).",
     "A site whose link is down ignores the --until of another site's drain (issue 72).",
     "`roster bridge remove` deletes the only instance of a host that has not moved (issue 72).",
