@@ -305,6 +305,45 @@ class WithOtherFeatures(Case):
             self.assertEqual(ask(client, second, to), to)
         self.assertEqual(direct.getpeername(), (HERE, 1000))
 
+    def test_a_udp_socket_is_refused_when_the_last_instance_has_gone_but_not_when_it_is_drained(self):
+        def serve(address, port):
+            server = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+            server.bind((address, port)), server.settimeout(10 * PATIENCE)
+            register(agent, port, address=address)
+            leads_to({port})
+            return server
+
+        # Like a host that is down, nothing at this address refuses or answers.
+        silent = "10.7.0.2"
+        subprocess.run("ip link add near type veth peer name far; ip address add 10.7.0.1/24 dev near; ip link set near up; ip link set far up; "
+                       f"ip neighbour add {silent} lladdr 02:00:00:00:00:02 dev near", shell=True, check=True)
+        self.addCleanup(subprocess.run, "ip link delete near".split(), check=True)
+        agent = self.start()
+        register(agent, 1000, address=silent)
+        leads_to({1000})
+        clients = {to: self.enterContext(socket.socket(family, socket.SOCK_DGRAM))
+                   for to, family in (((WEB, 53), socket.AF_INET), ((f"::ffff:{WEB}", 53), socket.AF_INET6))}
+        for to, client in clients.items():
+            client.connect(to), client.settimeout(10 * PATIENCE)
+
+        agent.put("/v1/roster/drain/web-1000")
+        wait_until("the hook has no target", lambda: 'roster_virtual_targets{name="web"} 0' in agent.get("/metrics").body.decode())
+        self.assertEqual([client.getpeername()[1] for client in clients.values()], [1000, 1000])
+
+        agent.put("/v1/agent/service/deregister/web-1000")
+        wait_until("they have left", lambda: all(client.getpeername()[1] != 1000 for client in clients.values()))
+        for to, client in clients.items():
+            for send in lambda: client.send(b"?"), lambda: client.sendto(b"?", to):
+                with self.assertRaises(ConnectionRefusedError):
+                    send(), client.recv(1)
+
+        server = serve("10.7.0.1", 2000)
+        for to, client in clients.items():
+            wait_until("the socket has moved", lambda: client.getpeername()[1] == 2000)
+            client.send(b"?")
+            server.sendto(b"!", server.recvfrom(1)[1])
+            self.assertEqual(client.recvfrom(1)[1][:2], to)
+
     def test_a_udp_socket_gets_a_new_source_address_only_for_an_instance_in_another_network(self):
         other = "10.8.0.1"
         subprocess.run(f"ip address add {other}/32 dev lo".split(), check=True)

@@ -126,6 +126,10 @@ bool read_of_socket(const Handle& map, int socket, void* value) {
     return for_entry(map, &socket, value).send(BPF_MAP_LOOKUP_ELEM) == 0;
 }
 
+bool write_of_socket(const Handle& map, int socket, const void* value) {
+    return for_entry(map, &socket, value).send(BPF_MAP_UPDATE_ELEM) == 0;
+}
+
 std::uint32_t map_id(const Handle& map) { return read_info<::bpf_map_info>(map).id; }
 
 bool read_entry(const Handle& map, std::uint64_t key, void* value) {

@@ -52,6 +52,7 @@ std::vector<std::uint64_t> list_keys(const Handle& map);
 // A value for each socket, which goes with its socket. `value_bytes` is a multiple of 4.
 Handle make_socket_map(const char* name, std::uint32_t value_bytes);
 bool read_of_socket(const Handle& map, int socket, void* value);
+bool write_of_socket(const Handle& map, int socket, const void* value);
 
 Handle load_program(const char* name, ::bpf_attach_type call, const std::vector<::bpf_insn>& code);
 

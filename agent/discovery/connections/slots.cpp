@@ -86,6 +86,10 @@ std::string encode(const std::vector<Redirection>& redirections) {
             add(port);
             add_targets(targets);
         }
+        for (const auto address : redirection.registered) {
+            text += '@';
+            add(address);
+        }
     }
     return text;
 }
@@ -93,7 +97,7 @@ std::string encode(const std::vector<Redirection>& redirections) {
 std::optional<std::vector<Redirection>> parse_redirections(std::string_view text) {
     std::vector<Redirection> redirections;
     while (!text.empty()) {
-        auto& [address, any, named] = redirections.emplace_back();
+        auto& [address, any, named, registered] = redirections.emplace_back();
         if (!take_number(text, address) || !take_port_targets(text, any)) return std::nullopt;
         while (text.starts_with(':')) {
             text.remove_prefix(1);
@@ -101,6 +105,12 @@ std::optional<std::vector<Redirection>> parse_redirections(std::string_view text
             if (!take_number(text, port) || port == 0 || named.contains(port) ||
                 !take_port_targets(text, named[port]))
                 return std::nullopt;
+        }
+        while (text.starts_with('@')) {
+            text.remove_prefix(1);
+            net::Ipv4 host = 0;
+            if (!take_number(text, host)) return std::nullopt;
+            registered.insert(host);
         }
     }
     return redirections;

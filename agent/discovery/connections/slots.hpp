@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,8 @@ struct Redirection {
     net::Ipv4 address = 0;
     PortTargets any = {};
     std::map<std::uint16_t, PortTargets> named = {};  // These ports are exceptions. None is 0.
+    // While a port has no target: the addresses of the instances that have not gone.
+    std::set<net::Ipv4> registered = {};
 
     [[nodiscard]] const PortTargets& at(std::uint16_t port) const {
         const auto found = named.find(port);
@@ -60,7 +63,8 @@ struct Slot {
 // method), so the weights 1 and 1,000 need two slots.
 std::vector<Slot> make_slots(const Targets& targets);
 
-// Numbers with spaces between them, and a colon before each named port.
+// Numbers with spaces between them, a colon before each named port, and an @ before each address of
+// `registered`.
 std::string encode(const std::vector<Redirection>& redirections);
 // Also refuses a loopback address for containers.
 std::optional<std::vector<Redirection>> parse_redirections(std::string_view text);

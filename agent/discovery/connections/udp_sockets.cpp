@@ -18,15 +18,16 @@
 namespace agent::connections {
 namespace {
 
-bool must_move(const SocketOrigin& origin, const RedirectionsByAddress& changed) {
-    const auto [address, port] = unpack_endpoint(origin.asked);
-    const auto redirection = changed.find(address);
-    if (redirection == changed.end()) return false;
-    const auto is_its = [&origin, asked = port](const Target& target) {
-        return pack_endpoint(target.address, target.port == 0 ? asked : target.port) ==
+// The kernel refuses datagrams to this port, unless the discard service of RFC 863 runs.
+constexpr std::uint16_t discard_port = 9;
+
+bool must_move(const SocketOrigin& origin, const Redirection& redirection) {
+    const auto port = unpack_endpoint(origin.asked).second;
+    const auto is_its = [&origin, port](const Target& target) {
+        return pack_endpoint(target.address, target.port == 0 ? port : target.port) ==
                origin.target;
     };
-    const auto& [of_containers, of_host] = redirection->second->at(port);
+    const auto& [of_containers, of_host] = redirection.at(port);
     return std::ranges::none_of(of_containers, is_its) && std::ranges::none_of(of_host, is_its);
 }
 
@@ -59,14 +60,31 @@ bool has_stale_source(int socket, std::uint64_t target) {
 
 // The hook draws again, or refuses. The socket keeps its source address, which might not suit the new
 // instance; the kernel itself refuses only 127.0.0.1. A disconnect frees that address and the port.
-void connect_again(int socket, const bpf::Handle& origins, SocketOrigin origin, bool is_here) {
-    const bool needs_new_source = connect_to_packed(socket, origin.asked)
+// Returns false if the socket is still where it was.
+bool connect_again(int socket, const bpf::Handle& origins, SocketOrigin origin, bool is_here) {
+    const bool has_moved = connect_to_packed(socket, origin.asked);
+    const bool needs_new_source = has_moved
                                       ? is_here && bpf::read_of_socket(origins, socket, &origin) &&
                                             has_stale_source(socket, origin.target)
                                       : errno == EINVAL;
     const ::sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
-    if (needs_new_source && ::connect(socket, &nowhere, sizeof nowhere) == 0)
-        connect_to_packed(socket, origin.asked);
+    if (!needs_new_source || ::connect(socket, &nowhere, sizeof nowhere) != 0) return has_moved;
+    connect_to_packed(socket, origin.asked);
+    return true;
+}
+
+// A host that is down refuses nothing, so the socket's own kernel must. The hook forgets the origin
+// of a socket that connects to a real address, but a later move needs it.
+void refuse_if_gone(int socket,
+                    const bpf::Handle& origins,
+                    SocketOrigin origin,
+                    const Redirection& redirection) {
+    const auto address = unpack_endpoint(origin.target).first;
+    const auto own = read_source_address(socket);
+    if (address == own || is_loopback(address) || redirection.registered.contains(address)) return;
+    origin.target = pack_endpoint(own, discard_port);
+    connect_to_packed(socket, origin.target);
+    bpf::write_of_socket(origins, socket, &origin);
 }
 
 }  // namespace
@@ -80,8 +98,11 @@ bool move_udp_sockets(const std::string& cgroup,
     for (const auto& [network, inside] : processes.elsewhere) {
         const auto move = [&, is_here = network.empty()](int socket) {
             SocketOrigin origin;
-            if (bpf::read_of_socket(origins, socket, &origin) && must_move(origin, changed))
-                connect_again(socket, origins, origin, is_here);
+            if (!bpf::read_of_socket(origins, socket, &origin)) return true;
+            const auto found = changed.find(unpack_endpoint(origin.asked).first);
+            if (found != changed.end() && must_move(origin, *found->second) &&
+                !connect_again(socket, origins, origin, is_here))
+                refuse_if_gone(socket, origins, origin, *found->second);
             return true;
         };
         std::set<std::uint64_t> inodes;

@@ -3,7 +3,8 @@
 //
 // Fed by:  Hook, after it has written an address that UDP sockets use.
 // Thread:  that of the hook. It reads the descriptors of the programs.
-// Holds:   a socket stays where it is while its address has no instance.
+// Holds:   while its address has no target, a socket stays with an instance that is still registered.
+//          If that has gone, the socket's datagrams are refused until there is a target.
 // Fails:   a socket that cannot be borrowed stays, too: see held_sockets.hpp.
 
 #include "agent/base/bpf/kernel.hpp"

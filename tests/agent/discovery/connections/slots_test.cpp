@@ -35,7 +35,8 @@ TEST(Slots, redirections_are_read_as_they_were_written) {
     const std::vector<Redirection> all{
         {1},
         {2, {{{0x0A000001, 80, 3}}, {{0x7F000001, 0, 1}, {0x0A000001, 80, 3}}}},
-        {3, {}, {{81, {}}, {82, {{{0x0A000001, 82, 1}}}}}}};
+        {3, {}, {{81, {}}, {82, {{{0x0A000001, 82, 1}}}}}, {0x0A000001, 0x0A000002}},
+        {4, {}, {}, {0x0A000001}}};
 
     EXPECT_EQ(parse_redirections(encode(all)), all);
     EXPECT_EQ(parse_redirections(""), std::vector<Redirection>());
@@ -48,6 +49,8 @@ TEST(Slots, malformed_redirections_are_refused) {
                              "1 0 0 :0 0 0 ",
                              "1 0 0 :80 0 0 :80 0 0 ",
                              "1 0 0 :80 1 2130706433 80 1 0 ",
+                             "1 0 0 @",
+                             "1 0 0 @4294967296 ",
                              "1 4294967295 ",
                              "1 1 5 65536 1 0 ",
                              "1 1 5 80 0 0 ",
