@@ -1,9 +1,7 @@
 #include "agent/cli/cluster/cluster_wait.hpp"
 
+#include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
-
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <iostream>
 #include <unistd.h>
@@ -34,8 +32,7 @@ bool AgentStart::is_awaited(const ApiResult& result) {
 
 bool AgentStart::has_time() {
     if (std::chrono::steady_clock::now() >= until_) return false;
-    boost::asio::io_context io;
-    boost::asio::steady_timer(io, std::chrono::milliseconds(200)).wait();
+    pause_for(std::chrono::milliseconds(200));
     return true;
 }
 

@@ -3,13 +3,13 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/interrupt_notice.hpp"
+#include "agent/cli/pause.hpp"
 #include "agent/cli/question.hpp"
 #include "agent/cli/reply.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -63,11 +63,6 @@ constexpr ServerChange removal{"remove",
                                "DELETE",
                                "/v1/operator/raft/peer"};
 
-void pause() {
-    boost::asio::io_context io;
-    boost::asio::steady_timer(io, progress_pause).wait();
-}
-
 bool has_status(const ApiResult& result, int status) {
     const auto* failure = std::get_if<ApiFailure>(&result);
     return failure != nullptr && failure->status == status;
@@ -88,7 +83,7 @@ SentChange send_change(const ChangeOptions& options, const char* method, const s
             has_status(result, 503) || (has_status(result, 409) && (is_repeated || options.voter));
         if (!may_pass || std::chrono::steady_clock::now() >= give_up)
             return {std::move(result), is_repeated};
-        pause();
+        pause_for(progress_pause);
     }
 }
 
@@ -229,7 +224,7 @@ int wait_for_catch_up(const Console& console, const ChangeOptions& options) {
                                  ": check that its agent runs. Then 'roster servers promote' lets "
                                  "it vote"});
         }
-        pause();
+        pause_for(progress_pause);
     }
 }
 
@@ -242,7 +237,7 @@ std::string await_address(const ChangeOptions& options, std::chrono::steady_cloc
     const auto addresses = resolve(options.server);
     address = find_address(api, "Waiting", options.server, addresses);
     while (address.empty() && waits && std::chrono::steady_clock::now() < end) {
-        pause();
+        pause_for(progress_pause);
         address = find_address(api, "Waiting", options.server, addresses);
     }
     return address;
@@ -269,7 +264,7 @@ int add(const Console& console, ChangeOptions options) {
     const auto path = "/v1/operator/raft/peer?address=" + coord::percent_encode(options.server);
     auto result = send_change(options, "POST", path).result;
     while (waits && has_status(result, 404) && std::chrono::steady_clock::now() < give_up) {
-        pause();
+        pause_for(progress_pause);
         result = send_change(options, "POST", path).result;
     }
     if (const auto* failure = std::get_if<ApiFailure>(&result))

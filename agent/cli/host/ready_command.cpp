@@ -2,10 +2,10 @@
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/console.hpp"
+#include "agent/cli/pause.hpp"
 #include "coord/base/async.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <CLI/CLI.hpp>
 #include <chrono>
@@ -46,7 +46,7 @@ int await_readiness(const Console& console, const ReadyOptions& options) {
         if (failure == nullptr) break;
         if (std::chrono::steady_clock::now() >= until)
             return complain(console, "ready", {exit_failed, failure->message});
-        boost::asio::steady_timer(io, std::chrono::milliseconds(100)).wait();
+        pause_for(std::chrono::milliseconds(100));
     }
     console.out << "ready\n";
     return exit_ok;

@@ -1,11 +1,9 @@
 #include "agent/cli/resolver/resolver_proof.hpp"
 
 #include "agent/cli/host_program.hpp"
+#include "agent/cli/pause.hpp"
 #include "agent/cli/resolver/dns_lookup.hpp"
 #include "coord/base/fallible.hpp"
-
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <cstdlib>
@@ -86,10 +84,9 @@ coord::Fallible prove_host(const std::string& name, std::chrono::seconds patienc
 
 bool repeat_until(std::chrono::seconds patience, const std::function<bool()>& is_done) {
     const auto until = std::chrono::steady_clock::now() + patience;
-    boost::asio::io_context io;
     while (!is_done()) {
         if (std::chrono::steady_clock::now() >= until) return false;
-        boost::asio::steady_timer(io, 200ms).wait();
+        pause_for(200ms);
     }
     return true;
 }

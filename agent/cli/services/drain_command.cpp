@@ -8,13 +8,12 @@
 #include "agent/cli/question.hpp"
 #include "agent/cli/refused_writes.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cli/services/drain_request.hpp"
+#include "agent/cli/services/drain_wait.hpp"
 #include "agent/cli/services/open_connections.hpp"
 #include "agent/cli/services/stop_limit.hpp"
 #include "agent/cli/services/unit_drop_in.hpp"
 #include "agent/cli/table.hpp"
-#include "coord/base/encoding.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -29,256 +28,13 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds asking_pause{200};
-constexpr std::chrono::seconds wait_default{30};
-constexpr std::chrono::seconds published_within{5};
-constexpr std::chrono::seconds wait_after_caches{5};  // unless --wait is given
-
-// The target is a service by its id, the services of a unit, all of a host, or a site.
-struct DrainOptions {
-    std::string command;  // "drain", "undrain"
-    std::string http_addr;
-    std::string id;
-    std::string node;
-    std::string unit;
-    bool all = false;
-    bool is_site = false;
-    std::string site;  // empty: this one
-
-    bool stopping = false;
-    bool now = false;
-    bool yes = false;
-    bool connections = false;
-    bool close = false;
-    std::string wait;
-    std::string reason;
-    std::string until;
-    // In an ExecStop=: when systemd would kill the unit, and call it failed. All services share this time.
-    std::optional<Clock::time_point> end = {};
-};
-
-void add_parameter(std::string& path, std::string_view key, const std::string& value) {
-    if (value.empty()) return;
-    path += path.find('?') == std::string::npos ? '?' : '&';
-    path.append(key).append("=").append(coord::percent_encode(value));
-}
-
-std::string path_of(const DrainOptions& options) {
-    std::string path = options.is_site ? "/v1/roster/site-drain" : "/v1/roster/drain";
-    add_parameter(path, "site", options.site);
-    if (!options.id.empty()) path += "/" + coord::percent_encode(options.id);
-    add_parameter(path, "node", options.all ? "_agent" : options.node);
-    return path;
-}
-
-// A service or a host, as the agent answers for it.
-struct Target {
-    std::string node;
-    std::string id;                      // of the service; empty: it is the whole host
-    std::vector<std::string> waits;      // why clients may still come
-    std::chrono::milliseconds cached{};  // how long DNS caches may still have it
-    bool is_host_drained = false;
-    std::int64_t now_ms = 0;                    // by the cluster's clock; 0: unknown
-    std::string warning = {};                   // of the gate
-    bool asks_sites = false;                    // other sites have to confirm the drain
-    std::chrono::milliseconds ttl{};            // how long their DNS caches may have it after that
-    bool is_unpublished = false;                // The agent of its host has not applied the drain.
-    std::vector<std::string> stale_hosts = {};  // They cannot update their virtual addresses.
-};
-
-Target read_target(const JsonReader& in) {
-    return {in.text("Node"),
-            in.text("ServiceID"),
-            read_texts(in, "Waits"),
-            std::chrono::milliseconds(in.number("CachedMs")),
-            in.flag("HostDrained"),
-            in.number("NowMs"),
-            in.text("Warning"),
-            in.flag("AskSites"),
-            std::chrono::milliseconds(in.number("TtlMs")),
-            in.flag("Unpublished"),
-            read_texts(in, "StaleHosts")};
-}
-
-std::string format_waits(const Target& target) {
-    std::string waits;
-    for (const auto& one : target.waits) waits += (waits.empty() ? "" : "; ") + one;
-    return waits;
-}
-
 // "web-1 on h2" or "host h2"
-std::string name_of(const Target& target) {
+std::string name_of(const DrainedTarget& target) {
     return (target.id.empty() ? "host " : target.id + " on ") + target.node;
 }
 
-// In an ExecStop=, an agent that does not answer must not delay the end of the unit.
-ApiResult send(const DrainOptions& options, const std::string& method, const std::string& path) {
-    const ApiClient api(options.http_addr);
-    if (!options.end || method == "DELETE") return api.send(method, path);
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*options.end - Clock::now());
-    const auto patience = std::max(left, asking_pause);
-    boost::asio::io_context io;
-    ApiResult result = ApiFailure{};
-    coord::spawn(io, "drain", [&]() -> coord::Task<void> {
-        if (method == "GET")
-            result = co_await api.get(io, path, patience);
-        else
-            result = co_await api.put(io, path, std::string(), patience);
-    });
-    io.run();
-    return result;
-}
-
-std::variant<Target, ApiFailure>
-ask(const DrainOptions& options, const std::string& method, const std::string& path) {
-    auto answer = read_object(send(options, method, path), read_target);
-    auto* failure = std::get_if<ApiFailure>(&answer);
-    if (failure != nullptr && failure->error == net::ApiError::unpublished)
-        failure->code = exit_late;
-    return answer;
-}
-
-// Waits until the other sites have confirmed a drain, and then for their DNS caches.
-class SiteWait {
-public:
-    // `site`: the agent's answer, if a whole site is drained.
-    explicit SiteWait(const std::optional<Target>& site) {
-        if (site && !site->asks_sites) caches_expire_ += site->ttl;
-    }
-
-    void add_waits(const DrainOptions& options, Clock::time_point give_up, Target& to) {
-        if (to.asks_sites && !is_confirmed_) confirm(options, give_up, to);
-        const auto left =
-            std::chrono::ceil<std::chrono::milliseconds>(caches_expire_ - Clock::now());
-        if (left <= to.cached) return;
-        if (to.cached.count() == 0)
-            to.waits.push_back("DNS caches, for " +
-                               net::short_duration(std::chrono::ceil<std::chrono::seconds>(left)));
-        to.cached = left;
-    }
-
-    // A silent site spoils only the drain of a whole site. Returns the exit code.
-    [[nodiscard]] int conclude(const Console& console, const DrainOptions& options) const {
-        if (silent_.empty()) return exit_ok;
-        const auto text =
-            "clients may still come from sites that are stale or lost: " + join(silent_);
-        if (options.is_site)
-            return complain(console, "drain", {exit_late, "it stays drained, but " + text});
-        console.err << "roster drain: warning: " << printable(text) << "\n";
-        return exit_ok;
-    }
-
-private:
-    void confirm(const DrainOptions& options, Clock::time_point give_up, Target& to) {
-        // The response must arrive before systemd ends the unit.
-        const auto end = options.end ? std::min(give_up, *options.end - asking_pause) : give_up;
-        const auto left = std::chrono::floor<std::chrono::milliseconds>(end - Clock::now());
-        const auto path = "/v1/roster/site-confirmation?within=" +
-                          std::to_string(std::max(left, asking_pause).count()) + "ms";
-        const auto answer = read_object(send(options, "PUT", path), [&](const JsonReader& in) {
-            silent_ = read_texts(in, "Silent");
-            return read_texts(in, "Waiting");
-        });
-        if (const auto* failure = std::get_if<ApiFailure>(&answer))
-            return to.waits.push_back("other sites, which cannot be asked: " + failure->message);
-        for (const auto& site : std::get<0>(answer))
-            to.waits.push_back("site " + site + ", which has not confirmed the drain");
-        is_confirmed_ = std::get<0>(answer).empty();
-        if (is_confirmed_)
-            caches_expire_ = Clock::now() + to.ttl;
-        else if (!silent_.empty())
-            to.waits.push_back("sites that are stale or lost: " + join(silent_));
-    }
-
-    bool is_confirmed_ = false;
-    std::vector<std::string> silent_;
-    Clock::time_point caches_expire_ = Clock::now();
-};
-
-int complain_of_unpublished(const Console& console, const Target& target) {
-    return complain(
-        console,
-        "drain",
-        {exit_late,
-         "the drain is not in force, so clients still come: it has ended, or the agent of " +
-             target.node + " has yet to publish it. See 'roster status'"});
-}
-
-void warn_of_stale_hosts(const Console& console, const Target& target) {
-    if (target.stale_hosts.empty()) return;
-    console.err << "roster drain: warning: clients may still come from hosts that cannot update "
-                   "their virtual addresses: "
-                << printable(join(target.stale_hosts)) << "\n";
-}
-
-// Another host's agent publishes its drains a moment later, unless it cannot write.
-int wait_until_published(const Console& console, const DrainOptions& options) {
-    const auto give_up = Clock::now() + published_within;
-    for (;;) {
-        const auto answer = ask(options, "GET", path_of(options));
-        // The question needs more rights than the drain.
-        if (const auto* failure = std::get_if<ApiFailure>(&answer))
-            return complain(console,
-                            "drain",
-                            {exit_ok, "warning: cannot confirm the drain: " + failure->message});
-        const auto& target = std::get<Target>(answer);
-        if (!target.is_unpublished) {
-            warn_of_stale_hosts(console, target);
-            return exit_ok;
-        }
-        if (Clock::now() >= give_up) return complain_of_unpublished(console, target);
-        boost::asio::io_context io;
-        boost::asio::steady_timer(io, asking_pause).wait();
-    }
-}
-
-// Waits until no new clients come. Returns the exit code. The drain of a `site` is in force already.
-int wait_for_clients(const Console& console,
-                     const DrainOptions& options,
-                     const std::optional<Target>& site = {}) {
-    const auto begin = Clock::now();
-    const auto wait = net::parse_duration(options.wait);
-    auto give_up = begin + wait.value_or(wait_default);
-    SiteWait sites(site);
-    for (;;) {
-        auto answer = site ? *site : ask(options, "GET", path_of(options));
-        if (const auto* failure = std::get_if<ApiFailure>(&answer))
-            return complain(console, "drain", *failure);
-        auto& target = std::get<Target>(answer);
-        sites.add_waits(options, give_up, target);
-        if (target.waits.empty()) {
-            warn_of_stale_hosts(console, target);
-            return sites.conclude(console, options);
-        }
-        const auto now = Clock::now();
-        if (!wait && target.cached.count() > 0)
-            give_up = std::max(give_up, now + target.cached + wait_after_caches);
-        const bool is_cut = options.end && now + asking_pause >= *options.end;
-        const auto until = net::parse_duration(options.until);
-        if (until && now >= begin + *until)
-            return complain(console,
-                            "drain",
-                            {exit_late,
-                             "the drain ended after " + net::short_duration(*until) +
-                                 ", but clients may still come from: " + format_waits(target)});
-        if (now >= give_up || is_cut) {
-            if (target.is_unpublished && !options.stopping)
-                return complain_of_unpublished(console, target);
-            const auto waited =
-                wait && !is_cut ? *wait : std::chrono::floor<std::chrono::seconds>(now - begin);
-            return complain(console,
-                            "drain",
-                            {exit_late,
-                             "it stays out of service, but after " + net::short_duration(waited) +
-                                 " clients may still come from: " + format_waits(target)});
-        }
-        boost::asio::io_context io;
-        boost::asio::steady_timer(io, asking_pause).wait();
-    }
-}
-
 // The agents time the drain by the cluster's clock, but other times on this host are wrong.
-void warn_of_wrong_clock(const Console& console, const Target& target) {
+void warn_of_wrong_clock(const Console& console, const DrainedTarget& target) {
     constexpr std::chrono::seconds error_max{5};
     const std::chrono::milliseconds error(console.clock_ms() - target.now_ms);
     if (target.now_ms == 0 || std::chrono::abs(error) < error_max) return;
@@ -311,7 +67,7 @@ std::vector<Vote> read_votes(const JsonReader& overview) {
 std::string find_node(const DrainOptions& options) {
     if (!options.all) return options.node;
     const auto name =
-        read_object(send(options, "GET", "/v1/agent/self"), [](const JsonReader& self) {
+        read_object(send_in_time(options, "GET", "/v1/agent/self"), [](const JsonReader& self) {
             return read_inner(
                 self, "Config", [](const JsonReader& in) { return in.text("NodeName"); });
         });
@@ -320,7 +76,7 @@ std::string find_node(const DrainOptions& options) {
 }
 
 Vote find_vote(const DrainOptions& options) {
-    const auto read = read_object(send(options, "GET", "/v1/roster/overview"), read_votes);
+    const auto read = read_object(send_in_time(options, "GET", "/v1/roster/overview"), read_votes);
     const auto* votes = std::get_if<std::vector<Vote>>(&read);
     if (votes == nullptr || votes->empty()) return {};
     const auto node = fold_case(find_node(options));
@@ -349,7 +105,7 @@ bool may_drain_host(const Console& console, const DrainOptions& options) {
     return !asks_first(console, options) || agrees(console, "Drain it anyway?");
 }
 
-std::string describe_lasting_drain(const Target& target) {
+std::string describe_lasting_drain(const DrainedTarget& target) {
     auto words = "--node " + shell_word(target.node);
     if (!target.id.empty())
         words += (target.id.starts_with('-') ? " -- " : " ") + shell_word(target.id);
@@ -358,7 +114,7 @@ std::string describe_lasting_drain(const Target& target) {
 }
 
 // Only a person at a terminal is held up by the gate. Others get its warning.
-std::variant<Target, ApiFailure>
+std::variant<DrainedTarget, ApiFailure>
 begin_drain(const Console& console, const DrainOptions& options, const std::string& path) {
     constexpr int invalid = 400;  // An agent of an earlier release does not know the parameter.
     constexpr int unsafe = 412;
@@ -368,9 +124,9 @@ begin_drain(const Console& console, const DrainOptions& options, const std::stri
     const bool asks = asks_first(console, options);
     auto careful = path;
     add_parameter(careful, "if_safe", asks ? "true" : "");
-    auto target = ask(options, "PUT", careful);
+    auto target = ask_about_target(options, "PUT", careful);
     const auto* failure = std::get_if<ApiFailure>(&target);
-    if (failure == nullptr) warn(std::get<Target>(target).warning);
+    if (failure == nullptr) warn(std::get<DrainedTarget>(target).warning);
     if (failure == nullptr || !asks) return target;
     if (failure->status == unsafe) {
         warn(failure->message);
@@ -378,7 +134,7 @@ begin_drain(const Console& console, const DrainOptions& options, const std::stri
             return ApiFailure{exit_failed, "nothing was drained"};
     }
     if (failure->status != unsafe && failure->status != invalid) return target;
-    return ask(options, "PUT", path);
+    return ask_about_target(options, "PUT", path);
 }
 
 // "  no rule of failover: db,mail"
@@ -407,11 +163,11 @@ int refuse_site(const Console& console, const DrainOptions& options, const ApiFa
 }
 
 int drain_site(const Console& console, const DrainOptions& options) {
-    auto path = path_of(options);
+    auto path = drain_path(options);
     add_parameter(path, "reason", options.reason);
     add_parameter(path, "until", options.until);
-    const auto read = read_object(send(options, "PUT", path), [](const JsonReader& in) {
-        return std::tuple(read_target(in), in.text("Site"), format_unmoved(in));
+    const auto read = read_object(send_in_time(options, "PUT", path), [](const JsonReader& in) {
+        return std::tuple(read_drained_target(in), in.text("Site"), format_unmoved(in));
     });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return refuse_site(console, options, *failure);
@@ -436,7 +192,7 @@ int drain_site(const Console& console, const DrainOptions& options) {
 
 int undrain_site(const Console& console, const DrainOptions& options) {
     const auto read =
-        read_object(send(options, "DELETE", path_of(options)), [](const JsonReader& in) {
+        read_object(send_in_time(options, "DELETE", drain_path(options)), [](const JsonReader& in) {
             return std::tuple(in.text("Site"), in.flag("WasDrained"), in.flag("DrainsItself"));
         });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
@@ -466,14 +222,14 @@ int wait_until_unused(const Console& console, const DrainOptions& options) {
         return end_early(console, options, failed);
     if (options.stopping && !options.connections && !options.close) return exit_ok;
     console.out << "no more new clients\n" << std::flush;
-    auto path = path_of(options);
+    auto path = drain_path(options);
     add_parameter(path, "connections", "true");
-    OpenConnectionsPlan plan{.ask = [&] { return send(options, "GET", path); },
+    OpenConnectionsPlan plan{.ask = [&] { return send_in_time(options, "GET", path); },
                              .http_addr = options.http_addr,
                              .closes = options.close};
     if (options.connections) {
         const auto wait = net::parse_duration(options.wait);
-        const auto give_up = wait ? begin + *wait : Clock::now() + wait_default;
+        const auto give_up = wait ? begin + *wait : Clock::now() + drain_wait_default;
         plan.wait_until = options.end ? std::min(give_up, *options.end - asking_pause) : give_up;
     }
     return settle_connections(console, plan);
@@ -484,19 +240,19 @@ int drain(const Console& console, const DrainOptions& options) {
     if (options.stopping) return wait_until_unused(console, options);
     if (options.id.empty() && !may_drain_host(console, options))
         return complain(console, "drain", {exit_failed, "nothing was drained"});
-    auto path = path_of(options);
+    auto path = drain_path(options);
     add_parameter(path, "reason", options.reason);
     add_parameter(path, "until", options.until);
     add_parameter(path, "now", options.now ? "true" : "");
     const auto target = begin_drain(console, options, path);
     if (const auto* failure = std::get_if<ApiFailure>(&target))
         return end_early(console, options, complain(console, "drain", *failure));
-    const InterruptNotice notice("drain", describe_lasting_drain(std::get<Target>(target)));
-    console.out << "draining " << printable(name_of(std::get<Target>(target))) << "\n"
+    const InterruptNotice notice("drain", describe_lasting_drain(std::get<DrainedTarget>(target)));
+    console.out << "draining " << printable(name_of(std::get<DrainedTarget>(target))) << "\n"
                 << std::flush;
-    warn_of_wrong_clock(console, std::get<Target>(target));
+    warn_of_wrong_clock(console, std::get<DrainedTarget>(target));
     auto waiting = options;
-    waiting.node = std::get<Target>(target).node;
+    waiting.node = std::get<DrainedTarget>(target).node;
     waiting.all = false;
     const auto wait = net::parse_duration(waiting.wait);
     const bool is_hasty = wait ? wait->count() == 0 : options.now;
@@ -507,10 +263,10 @@ int drain(const Console& console, const DrainOptions& options) {
 
 int undrain(const Console& console, const DrainOptions& options) {
     if (options.is_site) return undrain_site(console, options);
-    const auto target = ask(options, "DELETE", path_of(options));
+    const auto target = ask_about_target(options, "DELETE", drain_path(options));
     if (const auto* failure = std::get_if<ApiFailure>(&target))
         return complain(console, "undrain", *failure);
-    const auto& found = std::get<Target>(target);
+    const auto& found = std::get<DrainedTarget>(target);
     console.out << "undrained " << printable(name_of(found)) << "\n";
     if (found.is_host_drained)
         console.out << "It stays out of service, because its whole host is drained: run 'roster "
@@ -524,7 +280,7 @@ using Run = int (*)(const Console&, const DrainOptions&);
 // Runs the command for each service that the unit has on the agent's host.
 int run_for_unit(const Console& console, const DrainOptions& options, Run run) {
     const auto unit = unit_name(options.unit);
-    const auto services = read_members(send(options, "GET", "/v1/agent/services"));
+    const auto services = read_members(send_in_time(options, "GET", "/v1/agent/services"));
     if (const auto* failure = std::get_if<ApiFailure>(&services))
         return complain(console, options.command, *failure);
     std::optional<int> code;

@@ -2,10 +2,9 @@
 
 #include "agent/cli/services/lookup_wait.hpp"
 
+#include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
 #include "coord/base/encoding.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -21,8 +20,7 @@ constexpr std::chrono::seconds first_result_patience{3};
 // Pauses and returns true, unless `end` has come.
 bool pause_before(std::chrono::steady_clock::time_point end) {
     if (std::chrono::steady_clock::now() >= end) return false;
-    boost::asio::io_context io;
-    boost::asio::steady_timer(io, std::chrono::milliseconds(50)).wait();
+    pause_for(std::chrono::milliseconds(50));
     return true;
 }
 

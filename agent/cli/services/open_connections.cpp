@@ -6,13 +6,12 @@
 #include "agent/base/net/url.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/console.hpp"
+#include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "coord/base/result.hpp"
 
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/address.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/system/error_code.hpp>
 
 #include <algorithm>
@@ -85,15 +84,10 @@ OpenConnections look_at_connections(const OpenConnectionsPlan& plan) {
                                                         : failure->message};
 }
 
-void pause_between_looks(std::chrono::steady_clock::duration time) {
-    boost::asio::io_context io;
-    boost::asio::steady_timer(io, time).wait();
-}
-
 // However long the first look takes, short connections get a second one.
 OpenConnections find_lasting_connections(const OpenConnectionsPlan& plan) {
     if (auto open = look_at_connections(plan); open.is_clear()) return open;
-    pause_between_looks(second_look_after);
+    pause_for(second_look_after);
     return look_at_connections(plan);
 }
 
@@ -103,7 +97,7 @@ OpenConnections watch_connections(const OpenConnectionsPlan& plan,
         auto open = look_at_connections(plan);
         const auto now = std::chrono::steady_clock::now();
         if (open.is_clear() || now >= until) return open;
-        pause_between_looks(std::min(now + connections_pause, until) - now);
+        pause_for(std::min(now + connections_pause, until) - now);
     }
 }
 

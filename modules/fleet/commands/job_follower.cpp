@@ -2,11 +2,10 @@
 
 #include "agent/base/net/duration.hpp"
 #include "agent/cli/interrupt_notice.hpp"
+#include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "modules/fleet/commands/job_lines.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 
@@ -49,7 +48,7 @@ public:
             const auto read = read_object(reply, read_job);
             if (const auto* failure = std::get_if<ApiFailure>(&read)) {
                 if (!may_try_again(*failure)) return complain(console_, command_, *failure);
-                pause(std::chrono::seconds(1));
+                pause_for(std::chrono::seconds(1));
                 continue;
             }
             const auto& job = std::get<ShownJob>(read);
@@ -59,8 +58,8 @@ public:
             if (!flags_.json) show(job);
             if (job.state != "running" || Clock::now() >= deadline_) return conclude(job);
             // Each reply counts all hosts, so the agent gets as much rest as work.
-            pause(std::min<Clock::duration>(Clock::now() - asked,
-                                            job.hosts * std::chrono::microseconds(100)));
+            pause_for(std::min<Clock::duration>(Clock::now() - asked,
+                                                job.hosts * std::chrono::microseconds(100)));
         }
     }
 
@@ -120,11 +119,6 @@ private:
             console_,
             command_,
             {exit_late, "job " + id + " goes on: 'roster jobs show " + id + " --follow'"});
-    }
-
-    static void pause(Clock::duration time) {
-        boost::asio::io_context io;
-        boost::asio::steady_timer(io, time).wait();
     }
 
     const Console& console_;

@@ -2,6 +2,7 @@
 
 #include "agent/base/net/duration.hpp"
 #include "agent/cli/interrupt_notice.hpp"
+#include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "coord/base/backoff.hpp"
@@ -9,8 +10,6 @@
 #include "modules/fleet/commands/job_follower.hpp"
 #include "modules/fleet/commands/job_lines.hpp"
 #include "modules/fleet/commands/set_tables.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 
@@ -59,7 +58,6 @@ struct PushEnd {
 
 // Returns what it knows at the end of its patience.
 PushEnd await_outcome(const ApiClient& api, const SubmittedPush& answer) {
-    boost::asio::io_context io;
     const auto deadline = std::chrono::steady_clock::now() + outcome_patience;
     PushEnd end;
     coord::Backoff backoff(std::chrono::milliseconds(5), std::chrono::milliseconds(500));
@@ -76,7 +74,7 @@ PushEnd await_outcome(const ApiClient& api, const SubmittedPush& answer) {
             const bool is_going_back = end.outcome == "withdrawn" && set->counts.contains("behind");
             if (end.outcome != "running" && !is_going_back) break;
         }
-        boost::asio::steady_timer(io, backoff.next()).wait();
+        pause_for(backoff.next());
     }
     return end;
 }

@@ -117,6 +117,21 @@ TEST(DrainCommand, fails_if_the_agent_of_the_host_does_not_publish_the_drain) {
     }
 }
 
+TEST(DrainCommand, succeeds_without_a_confirmation_only_if_it_may_not_ask_for_one) {
+    for (const auto& [status, code] :
+         {std::pair(403, agent::cli::exit_ok), std::pair(500, agent::cli::exit_late)}) {
+        tests::FakeAgent fake([refusal = status](const auto& request, const auto&) {
+            auto reply = found("");
+            if (request.starts_with("GET")) reply.status = refusal;
+            return reply;
+        });
+
+        EXPECT_EQ(
+            tests::run_command({"drain", "web/1", "--now", "--http-addr", fake.address()}).code,
+            code);
+    }
+}
+
 TEST(DrainCommand, says_if_the_host_stays_drained) {
     tests::FakeAgent fake([](const auto&, const auto&) { return found(R"(,"HostDrained":true)"); });
 

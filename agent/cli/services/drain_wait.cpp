@@ -1,0 +1,180 @@
+// Tested by: tests/agent/cli/services/drain_command_test.cpp
+#include "agent/cli/services/drain_wait.hpp"
+
+#include "agent/base/model/field_reader.hpp"
+#include "agent/base/net/duration.hpp"
+#include "agent/base/net/short_duration.hpp"
+#include "agent/cli/api_client.hpp"
+#include "agent/cli/console.hpp"
+#include "agent/cli/pause.hpp"
+#include "agent/cli/reply.hpp"
+#include "agent/cli/services/drain_request.hpp"
+#include "agent/cli/table.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace agent::cli {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr std::chrono::seconds published_within{5};
+constexpr std::chrono::seconds wait_after_caches{5};  // unless --wait is given
+
+std::string format_waits(const DrainedTarget& target) {
+    std::string waits;
+    for (const auto& one : target.waits) waits += (waits.empty() ? "" : "; ") + one;
+    return waits;
+}
+
+// Waits until the other sites have confirmed a drain, and then for their DNS caches.
+class SiteWait {
+public:
+    // `site`: the agent's answer, if a whole site is drained.
+    explicit SiteWait(const std::optional<DrainedTarget>& site) {
+        if (site && !site->asks_sites) caches_expire_ += site->ttl;
+    }
+
+    void add_waits(const DrainOptions& options, Clock::time_point give_up, DrainedTarget& to) {
+        if (to.asks_sites && !is_confirmed_) confirm(options, give_up, to);
+        const auto left =
+            std::chrono::ceil<std::chrono::milliseconds>(caches_expire_ - Clock::now());
+        if (left <= to.cached) return;
+        if (to.cached.count() == 0)
+            to.waits.push_back("DNS caches, for " +
+                               net::short_duration(std::chrono::ceil<std::chrono::seconds>(left)));
+        to.cached = left;
+    }
+
+    // A silent site spoils only the drain of a whole site. Returns the exit code.
+    [[nodiscard]] int conclude(const Console& console, const DrainOptions& options) const {
+        if (silent_.empty()) return exit_ok;
+        const auto text =
+            "clients may still come from sites that are stale or lost: " + join(silent_);
+        if (options.is_site)
+            return complain(console, "drain", {exit_late, "it stays drained, but " + text});
+        console.err << "roster drain: warning: " << printable(text) << "\n";
+        return exit_ok;
+    }
+
+private:
+    void confirm(const DrainOptions& options, Clock::time_point give_up, DrainedTarget& to) {
+        // The response must arrive before systemd ends the unit.
+        const auto end = options.end ? std::min(give_up, *options.end - asking_pause) : give_up;
+        const auto left = std::chrono::floor<std::chrono::milliseconds>(end - Clock::now());
+        const auto path = "/v1/roster/site-confirmation?within=" +
+                          std::to_string(std::max(left, asking_pause).count()) + "ms";
+        const auto answer =
+            read_object(send_in_time(options, "PUT", path), [&](const JsonReader& in) {
+                silent_ = read_texts(in, "Silent");
+                return read_texts(in, "Waiting");
+            });
+        if (const auto* failure = std::get_if<ApiFailure>(&answer))
+            return to.waits.push_back("other sites, which cannot be asked: " + failure->message);
+        for (const auto& site : std::get<0>(answer))
+            to.waits.push_back("site " + site + ", which has not confirmed the drain");
+        is_confirmed_ = std::get<0>(answer).empty();
+        if (is_confirmed_)
+            caches_expire_ = Clock::now() + to.ttl;
+        else if (!silent_.empty())
+            to.waits.push_back("sites that are stale or lost: " + join(silent_));
+    }
+
+    bool is_confirmed_ = false;
+    std::vector<std::string> silent_;
+    Clock::time_point caches_expire_ = Clock::now();
+};
+
+int complain_of_unpublished(const Console& console, const DrainedTarget& target) {
+    return complain(
+        console,
+        "drain",
+        {exit_late,
+         "the drain is not in force, so clients still come: it has ended, or the agent of " +
+             target.node + " has yet to publish it. See 'roster status'"});
+}
+
+void warn_of_stale_hosts(const Console& console, const DrainedTarget& target) {
+    if (target.stale_hosts.empty()) return;
+    console.err << "roster drain: warning: clients may still come from hosts that cannot update "
+                   "their virtual addresses: "
+                << printable(join(target.stale_hosts)) << "\n";
+}
+
+}  // namespace
+
+int wait_until_published(const Console& console, const DrainOptions& options) {
+    constexpr int forbidden = 403;  // The question needs more rights than the drain.
+    const auto give_up = Clock::now() + published_within;
+    for (;;) {
+        const auto answer = ask_about_target(options, "GET", drain_path(options));
+        const auto* failure = std::get_if<ApiFailure>(&answer);
+        const auto* target = std::get_if<DrainedTarget>(&answer);
+        if (target != nullptr && !target->is_unpublished) {
+            warn_of_stale_hosts(console, *target);
+            return exit_ok;
+        }
+        if (failure != nullptr && failure->status == forbidden)
+            return complain(console,
+                            "drain",
+                            {exit_ok, "warning: cannot confirm the drain: " + failure->message});
+        if (Clock::now() >= give_up) {
+            if (target != nullptr) return complain_of_unpublished(console, *target);
+            return complain(
+                console,
+                "drain",
+                {exit_late,
+                 "the drain was accepted, but may not be in force: " + failure->message});
+        }
+        pause_for(asking_pause);
+    }
+}
+
+int wait_for_clients(const Console& console,
+                     const DrainOptions& options,
+                     const std::optional<DrainedTarget>& site) {
+    const auto begin = Clock::now();
+    const auto wait = net::parse_duration(options.wait);
+    auto give_up = begin + wait.value_or(drain_wait_default);
+    SiteWait sites(site);
+    for (;;) {
+        auto answer = site ? *site : ask_about_target(options, "GET", drain_path(options));
+        if (const auto* failure = std::get_if<ApiFailure>(&answer))
+            return complain(console, "drain", *failure);
+        auto& target = std::get<DrainedTarget>(answer);
+        sites.add_waits(options, give_up, target);
+        if (target.waits.empty()) {
+            warn_of_stale_hosts(console, target);
+            return sites.conclude(console, options);
+        }
+        const auto now = Clock::now();
+        if (!wait && target.cached.count() > 0)
+            give_up = std::max(give_up, now + target.cached + wait_after_caches);
+        const bool is_cut = options.end && now + asking_pause >= *options.end;
+        const auto until = net::parse_duration(options.until);
+        if (until && now >= begin + *until)
+            return complain(console,
+                            "drain",
+                            {exit_late,
+                             "the drain ended after " + net::short_duration(*until) +
+                                 ", but clients may still come from: " + format_waits(target)});
+        if (now >= give_up || is_cut) {
+            if (target.is_unpublished) return complain_of_unpublished(console, target);
+            const auto waited =
+                wait && !is_cut ? *wait : std::chrono::floor<std::chrono::seconds>(now - begin);
+            return complain(console,
+                            "drain",
+                            {exit_late,
+                             "it stays out of service, but after " + net::short_duration(waited) +
+                                 " clients may still come from: " + format_waits(target)});
+        }
+        pause_for(asking_pause);
+    }
+}
+
+}  // namespace agent::cli
