@@ -5,7 +5,7 @@ usage: tests/bench/outages_bench.py [--seeds 20] [--minutes 60] [--first-seed 1]
 
 Each seed gets five new hosts with a real systemd, and its share of the time. The seed decides the order of faults and planned work, and
 where they happen. Each seed begins with other steps, so that a few short ones play all. --logs saves the hosts' journals, and what clients
-and observers saw, of each seed with a violation. Needs root, nginx, dig and cc. Several runs can share a machine.
+and observers saw, of each seed with a violation. Needs root, nginx, dig, Chromium and cc. Several runs can share a machine.
 """
 
 import argparse

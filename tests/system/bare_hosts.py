@@ -77,7 +77,7 @@ class Host(Operator):
 
     def launch(self):
         with open(self.directory / "log", "a") as log:
-            self.process = subprocess.Popen([*self.inside, BINARY, "agent", *self.arguments],
+            self.process = subprocess.Popen([*self.inside, self.binary, "agent", *self.arguments],
                                             stderr=log, stdin=subprocess.DEVNULL)
 
     def start(self):
@@ -107,7 +107,7 @@ class Host(Operator):
         keyboard, terminal = os.openpty()
         with open(keyboard, "r+b", buffering=0) as person:
             person.write(f"{typed}\n".encode())
-            ran = subprocess.run([*self.inside, BINARY, *arguments], stdin=terminal, stderr=terminal, stdout=subprocess.DEVNULL, timeout=120)
+            ran = subprocess.run([*self.inside, self.binary, *arguments], stdin=terminal, stderr=terminal, stdout=subprocess.DEVNULL, timeout=120)
             os.write(terminal, b"\0")
             shown = b"".join(iter(lambda: person.read(1), b"\0"))
         os.close(terminal)

@@ -71,13 +71,13 @@ class ThreeHosts(BareHosts):
 
     def setUp(self):
         super().setUp()
-        self.here, self.there, self.spare = self.hosts
+        self.here, self.there, self.spare = self.hosts[:3]
         self.group = self.make_group()
         self.here.inside += ["sh", "-c", WITH_GROUPS, "sh"]
         self.enter_group = ["sh", "-c", f'echo 0 >{self.group}/below/cgroup.procs && exec "$@"', "sh"]
         self.addCleanup(lambda: [host.kill() for host in self.hosts])  # before the group is removed
         self.server = self.start(self.there.inside, ECHO)
-        self.start(self.spare.inside, ECHO)
+        self.spare_server = self.start(self.spare.inside, ECHO)
 
     def start_here(self, coord='listen = ["0.0.0.0:2181"]\nsession_timeout = "1s"'):
         self.here.configure(f'[coord]\n{coord}\n[connections]\nclose_dead = true\ncgroup = "/{self.group.name}"\n')
@@ -169,6 +169,25 @@ class CloseDead(ThreeHosts):
         self.unplug()
 
         self.assertIn(said(idle, 10), RESET)
+
+    def test_a_reload_of_the_program_or_of_an_agent_closes_nothing(self):
+        self.there.configure(f'[coord]\nconnect = "{self.here.address}:2181"\n')
+        self.start_here(coord='listen = ["0.0.0.0:2181"]'), self.there.start()
+        self.there.roster("register", "--name", "web", "--port", "8080")
+        self.register(self.spare)
+        wait_until("its listener was seen", lambda: '"portWasOpen":true' in pathlib.Path(self.there.data, "registrations.json").read_text())
+        clients = self.client("busy"), self.client("idle")
+
+        self.server.send_signal(signal.SIGINT)  # The old process keeps its connections, and the new one is late.
+        self.assertEqual(said(self.server, 10), "")
+        for _ in range(3):
+            self.assertNotEqual(self.here.run("curl", f"{self.there.address}:8080").returncode, 0)
+        wait_until("it has left the answers", lambda: self.here.addresses("web") == [self.spare.address])
+        self.start(self.there.inside, ECHO)
+        wait_until("it is back", lambda: self.there.address in self.here.addresses("web"))
+        self.here.roster("reload"), self.there.roster("reload")
+
+        self.assertEqual([said(client, 1) for client in clients], [None, None])
 
     def test_the_last_instance_keeps_its_connections_until_it_goes_also_those_of_containers(self):
         self.start_here()

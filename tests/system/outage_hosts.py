@@ -88,6 +88,8 @@ def has(mode):
 def answer(client, body):
     with client, contextlib.suppress(OSError):
         while request := client.recv(4096):
+            if has("slow") and b" /primary " in request:
+                continue
             with open("/host/primary") as file:
                 fails = has("ill") or (b" /primary " in request and file.read() != socket.gethostname())
             keeps = b"Pool:" in request and not has("closing")
@@ -171,6 +173,12 @@ http {
     server { listen 80; location / { proxy_pass http://$host; proxy_next_upstream off; proxy_connect_timeout %ds; proxy_read_timeout %ds; } }
 }
 """ % (TIMEOUT, TIMEOUT)
+
+
+def enter_network(host: InstalledHost) -> None:
+    """Moves this thread, and the programs that it will start, into the host's network."""
+    with open(f"/proc/{host.pid}/ns/net") as network:
+        assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0
 
 
 def ask_status(host: str) -> Status:
@@ -279,8 +287,7 @@ class Site:
         while not self.closing.wait(PAUSE):
             if entered != host.pid:
                 entered = host.pid
-                with open(f"/proc/{entered}/ns/net") as network:
-                    assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0
+                enter_network(host)
             self.statuses.append(ask_status(host.name))
 
     def read_requests(self, reports: socket.socket) -> None:

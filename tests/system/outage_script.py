@@ -12,12 +12,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import machines
+from browser import Browser
 from guarantees import Settings
 from installed_hosts import InstalledHost
 from outage_clients import MOVED
-from outage_hosts import CLIENTS, LASTING, NAMED_PORTS, PAUSE, SERVICES, SEVERAL, TIMEOUT, YOUNG, Site
+from outage_hosts import CLIENTS, LASTING, NAMED_PORTS, PAUSE, SERVICES, SEVERAL, TIMEOUT, YOUNG, Site, enter_network
 from outage_judge import Fault, History, Request, Violation, describe_requests, describe_status, explains, failures, judge
-from readings import ask
+from readings import ask, ask_for_text, samples
 from roster import PATIENCE
 from ten_hosts import kill, on_each, unplugged
 
@@ -309,7 +310,12 @@ class Script:
                 machines.run("nsenter", f"--net=/proc/{host.pid}/ns/net", "nft", "delete table inet firewall")
 
     def instance_resets(self) -> None:
-        """The advice leads to a client's host, which shows the cause. The judge counts the alerts."""
+        """The advice leads to a client's host, which shows the cause, also in its metrics. The judge counts the alerts."""
+        def read_metrics() -> tuple[float | None, list[bool]]:
+            found = samples(ask_for_text(self.site.hosts[1], "/metrics"))
+            return (found.get(f'roster_virtual_targets{{name="{name}"}}'),
+                    [f'address="{host.address}:{SERVICES[name].port}",why="refused"' in key for key in found if key.startswith("roster_instance_unreachable{")])
+
         def is_advised() -> bool:
             return any(line.get("Elsewhere", "").endswith(f"roster services {name}") for line in self.lines("instance_unreachable")[host.name])
 
@@ -321,8 +327,10 @@ class Script:
         with self.resetting(name, host):
             said = self.site.hosts[1].roster("services", name, fails=None).stdout
             assert "refuses" in said, said
+            self.expect("the metrics name it", lambda: read_metrics() == (len(SERVICES[name].hosts) - 1, [True]), 2)
             self.expect("the advice names a client's host", is_advised, 2)
             self.expect("an alert comes", lambda: self.hasty or has_alert(), SETTINGS.alerts_after + 5)
+        self.expect("the metrics have it back", lambda: read_metrics() == (len(SERVICES[name].hosts), []), 10)
 
     def gate_with_unreachable(self) -> None:
         """The only instance that clients can reach must not be drained. The other one may."""
@@ -380,6 +388,36 @@ class Script:
             self.expect_line("", "store", 1)
             kill(primary, "store", "CONT")
 
+    def program_paused(self) -> None:
+        """A pause that fails a check, like a long garbage collection, closes no connection."""
+        def lasting() -> set[str]:
+            def listed() -> set[str]:
+                lines = host.run("ss", "-Htn", "state", "established", f"sport = {SERVICES['mq'].port} and not dst 127.0.0.1").stdout
+                return {line.split()[-1] for line in lines.splitlines()}
+            first = listed()
+            time.sleep(1)
+            return first & listed()
+
+        host = self.connected_mq("tcp")
+        before = lasting()
+        with self.fault("ill"):
+            kill(host, "mq", "STOP")
+            self.wait(lambda: False, 2 * TIMEOUT)
+            kill(host, "mq", "CONT")
+        self.wait(lambda: False, 2 * TIMEOUT)
+        closed = before - lasting()
+        assert before and not closed, f"of the connections {before}, these were closed: {closed}"
+
+    def tag_check_times_out(self) -> None:
+        """The replica stays healthy, but nobody can tell whether it has become the primary."""
+        replica = self.primary_and_replica()[1]
+        self.step.in_reach = (*SEVERAL, "store")
+        with self.fault("role"):
+            replica.run("touch", "/run/store.slow")
+            self.expect_line("tag_check_timeout", "store", SETTINGS.time("role", "status"))
+            self.expect_served("store", 0)
+            replica.run("rm", "/run/store.slow")
+
     def primary_changes(self) -> None:
         """The old primary goes on running, and keeps its connections."""
         self.step.in_reach = (*SEVERAL, "store")
@@ -405,21 +443,50 @@ class Script:
                         and [line["Level"] for line in self.lines()["host1"] if line["Name"] == "mq"] == ["down"], 0)
             on_each(hosts, lambda host: host.run("rm", "/run/mq.ill"))
 
-    def flapping(self) -> None:
-        """Crashes go on until an alert is due. There must be only one."""
+    def crash(self, name: str, host: InstalledHost) -> None:
+        with self.fault("ended"):
+            kill(host, name)
+            self.wait(lambda: False, 3)
+            host.run("systemctl", "restart", name)
+
+    def fail_check(self, name: str, host: InstalledHost) -> None:
+        with self.fault("ill"):
+            host.run("touch", f"/run/{name}.ill")
+            self.wait(lambda: False, 3)
+            host.run("rm", f"/run/{name}.ill")
+
+    def flap(self, fail: Callable[[str, InstalledHost], None]) -> None:
+        """Failures go on until an alert is due. There must be only one."""
         name, host = self.instance("web", "mq")
-        crashes = 0
-        while crashes < 3 or (not self.hasty and time.monotonic() < self.step.faults[2].begun + SETTINGS.alerts_after + 5):
-            with self.fault("ended"):
-                kill(host, name)
-                self.wait(lambda: False, 3)
-                host.run("systemctl", "restart", name)
+        faults = self.step.faults
+        while len(faults) < 3 or (not self.hasty and time.monotonic() < faults[2].begun + SETTINGS.alerts_after + 5):
+            fail(name, host)
             self.wait(lambda: False, self.random.uniform(3, 6))
-            crashes += 1
-        self.expect_line("flapping", name, 12, f"{crashes} failures" * (not self.hasty))
+        self.expect_line("flapping", name, 12, f"{len(faults)} failures" * (not self.hasty))
         self.collect()
         found = [alert.finding["kind"] for alert in self.step.history.alerts if alert.finding["state"] == "found"]
         assert self.hasty or found == ["flapping"], f"the alerts are {found}"
+
+    def flapping(self) -> None:
+        self.flap(self.crash)
+
+    def check_flapping(self) -> None:
+        self.flap(self.fail_check)
+
+    def flapping_kept_out(self) -> None:
+        """With `keep_flapping_out`, the fourth failure of a check costs no request."""
+        host, file = self.host(SERVICES["web"].hosts), "/etc/roster/roster.d/flapping.toml"
+        host.write(file, '[checks]\nkeep_flapping_out = "10m"\n')
+        host.run("systemctl", "restart", "roster")
+        self.wait(functools.partial(self.site.is_calm, time.monotonic()), 10)
+        for _ in range(3):
+            self.fail_check("web", host)
+            self.wait(lambda: False, 3)
+        with self.fault("ill"):
+            host.run("touch", "/run/web.ill")
+            self.expect_served("web", 0, ["dns", "virtual", "balancer"])
+            host.run("rm", "/run/web.ill", file)  # The agent's restart after the step ends the setting.
+        self.expect_line("flapping", "web", 2)
 
     def connected_mq(self, protocol: str) -> InstalledHost:
         """Returns the host whose instance of mq has most such sockets. One with few may have only those of single requests."""
@@ -434,6 +501,39 @@ class Script:
             kill(host, "mq")
             self.hold()
             host.run("systemctl", "restart", "mq")
+
+    def last_udp_instance_lost(self) -> None:
+        """No kernel refuses the datagrams to a host that is down. The clients must get an error all the same."""
+        def is_refused() -> bool:
+            last = {request.host: request.error for request in self.site.requests[-500:] if "client:udp" in request.facts}
+            return [error.endswith("Connection refused") for error in last.values()] == [True] * len(CLIENTS)
+
+        stopped, last = (self.host([number]) for number in self.random.sample(SERVICES["mq"].hosts, 2))
+        self.step.in_reach = [name for name in SEVERAL if name != "mq"]
+        stopped.run("systemctl", "stop", "mq")
+        with self.fault("lost", last), unplugged(last):
+            self.expect("the datagrams are refused", is_refused, SETTINGS.time("lost", "connection") + TIMEOUT)
+            self.hold()
+            stopped.run("systemctl", "start", "mq")
+            self.expect_served("mq", SETTINGS.time("ended", "connection") + 2, ["virtual"])
+
+    def page_shows_loss(self) -> None:
+        """An instance has the name of its service. The page must not take its end for that of the service."""
+        def look(console: InstalledHost) -> None:
+            enter_network(console)
+            with Browser() as browser:
+                browser.open("http://127.0.0.1:8500/ui/")
+                row = browser.wait_for("web has a row", lambda: next((row for row in browser.texts("main tbody tr")
+                                                                      if row.startswith("web") and "2 of 3" in row), ""))
+                assert host.name in row and "web is gone" not in browser.text(), browser.text()
+
+        host = self.host(SERVICES["web"].hosts)
+        with self.fault("ended", delay=DRAIN_TIME):
+            host.run("systemctl", "stop", "web")
+            try:
+                on_each([self.host()], look)
+            finally:
+                host.run("systemctl", "start", "web")
 
     def client_agent_stopped(self) -> None:
         """The hook goes on. The host stays up, so that is not on purpose for long."""
@@ -638,6 +738,7 @@ FAULTS = ("unit_killed", "unit_failing", "bad_release", "stopped_by_mistake", "p
           "agent_killed", "only_host_lost", "majority_lost", "address_changed", "disk_full", "job_amid_failures", "instance_resets",
           "gate_with_unreachable", "killed_without_majority", "drained_without_majority", "primary_frozen", "primary_changes", "no_primary",
           "none_healthy", "flapping", "udp_instance_lost", "client_agent_stopped", "bad_key", "backup_restored", "host_cloned", "host_revoked",
-          "one_clock_steps")
+          "one_clock_steps", "program_paused", "tag_check_times_out", "check_flapping", "flapping_kept_out", "last_udp_instance_lost",
+          "page_shows_loss")
 WORK = ("rolling_job", "two_jobs", "push_to_all", "rolling_push", "job_and_push", "instance_drained", "host_drained", "unit_restarted", "key_changed",
         "agent_restarted", "pool_drained", "named_port_removed", "client_rebooted", "all_clocks_step")
