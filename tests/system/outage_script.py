@@ -510,6 +510,7 @@ class Script:
 
         stopped, last = (self.host([number]) for number in self.random.sample(SERVICES["mq"].hosts, 2))
         self.step.in_reach = [name for name in SEVERAL if name != "mq"]
+        stopped.roster("expect", "mq", "1")  # A young service that nothing expects would get only a notice.
         stopped.run("systemctl", "stop", "mq")
         with self.fault("lost", last), unplugged(last):
             self.expect("the datagrams are refused", is_refused, SETTINGS.time("lost", "connection") + TIMEOUT)
@@ -523,9 +524,11 @@ class Script:
             enter_network(console)
             with Browser() as browser:
                 browser.open("http://127.0.0.1:8500/ui/")
-                row = browser.wait_for("web has a row", lambda: next((row for row in browser.texts("main tbody tr")
-                                                                      if row.startswith("web") and "2 of 3" in row), ""))
-                assert host.name in row and "web is gone" not in browser.text(), browser.text()
+                browser.wait_for("web has a row", lambda: any(row.startswith("web") and "2 of 3" in row for row in browser.texts("main tbody tr")))
+                self.wait(lambda: False, 2)  # The latest changes come after the rows.
+                assert "web is gone" not in browser.text(), browser.text()
+                browser.open("http://127.0.0.1:8500/ui/#/services/web")
+                browser.wait_for("the host is named", lambda: any(host.name in line and "is gone" in line for line in browser.texts("main li, main tr")))
 
         host = self.host(SERVICES["web"].hosts)
         with self.fault("ended", delay=DRAIN_TIME):

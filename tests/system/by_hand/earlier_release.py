@@ -176,7 +176,8 @@ class NewServer(close_dead_test.ThreeHosts):
     def test_a_clone_gets_no_clients_and_a_stopped_agent_comes_back(self):
         shutil.copytree(self.new.data, self.copy.data, ignore=shutil.ignore_patterns("*.sock"))
         self.copy.start()
-        wait_until("the copy has noticed", lambda: "host_cloned" in self.wrong(self.here))
+        reporter, problem = (self.copy, "node_name_taken") if self.is_server_old else (self.here, "host_cloned")
+        wait_until("the copy is reported", lambda: problem in self.wrong(reporter))
         self.all_answer(self.new, self.old)
         self.copy.kill()
 
