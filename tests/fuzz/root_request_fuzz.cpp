@@ -2,6 +2,7 @@
 // the helper writes.
 
 #include "agent/discovery/connections/close_request.hpp"
+#include "agent/discovery/connections/hook_report.hpp"
 #include "agent/discovery/connections/slots.hpp"
 #include "agent/discovery/sinks/haproxy.hpp"
 #include "agent/discovery/sinks/root_request.hpp"
@@ -21,6 +22,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
         for (const auto& each : *all)
             fuzz::expect(make_slots(each.any.of_host).size() == each.any.of_host.size());
     }
+    if (const auto report =
+            agent::connections::parse_hook_report(std::string(fuzz::Input(bytes, size).rest())))
+        fuzz::expect(agent::connections::parse_hook_report(encode(*report)) == report);
     if (const auto dead =
             agent::connections::decode_close_request(fuzz::Input(bytes, size).rest())) {
         const auto read_again = agent::connections::decode_close_request(encode(*dead));

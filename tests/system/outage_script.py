@@ -513,7 +513,7 @@ class Script:
         stopped.roster("expect", "mq", "1")  # A young service that nothing expects would get only a notice.
         stopped.run("systemctl", "stop", "mq")
         with self.fault("lost", last), unplugged(last):
-            self.expect("the datagrams are refused", is_refused, SETTINGS.time("lost", "connection") + TIMEOUT)
+            self.expect("the datagrams are refused", is_refused, SETTINGS.time("lost", "connection") + 5 + TIMEOUT)
             self.hold()
             stopped.run("systemctl", "start", "mq")
             self.expect_served("mq", SETTINGS.time("ended", "connection") + 2, ["virtual"])

@@ -305,41 +305,45 @@ class WithOtherFeatures(Case):
             self.assertEqual(ask(client, second, to), to)
         self.assertEqual(direct.getpeername(), (HERE, 1000))
 
-    def test_a_udp_socket_is_refused_when_the_last_instance_has_gone_but_not_when_it_is_drained(self):
-        def serve(address, port):
-            server = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
-            server.bind((address, port)), server.settimeout(10 * PATIENCE)
-            register(agent, port, address=address)
-            leads_to({port})
-            return server
+    def test_a_udp_socket_stays_with_its_last_instance_until_that_host_is_down(self):
+        def ip(commands, inside=()):
+            subprocess.run([*inside, "ip", "-batch", "-"], input=commands, text=True, check=True)
 
-        # Like a host that is down, nothing at this address refuses or answers.
-        silent = "10.7.0.2"
-        subprocess.run("ip link add near type veth peer name far; ip address add 10.7.0.1/24 dev near; ip link set near up; ip link set far up; "
-                       f"ip neighbour add {silent} lladdr 02:00:00:00:00:02 dev near", shell=True, check=True)
-        self.addCleanup(subprocess.run, "ip link delete near".split(), check=True)
+        def ports():
+            return {client.getpeername()[1] for client in clients.values()}
+
+        far, own, there = "10.7.0.2", "10.7.0.1", self.network()
+        ip(f"link add near type veth peer name far netns {there[1].partition('=')[2]}\naddress add {own}/24 dev near\nlink set near up")
+        self.addCleanup(ip, "link delete near")
+        ip(f"address add {far}/24 dev far\nlink set far up", there)
         agent = self.start()
-        register(agent, 1000, address=silent)
+        register(agent, 1000, address=far)
         leads_to({1000})
         clients = {to: self.enterContext(socket.socket(family, socket.SOCK_DGRAM))
                    for to, family in (((WEB, 53), socket.AF_INET), ((f"::ffff:{WEB}", 53), socket.AF_INET6))}
         for to, client in clients.items():
             client.connect(to), client.settimeout(10 * PATIENCE)
 
-        agent.put("/v1/roster/drain/web-1000")
-        wait_until("the hook has no target", lambda: 'roster_virtual_targets{name="web"} 0' in agent.get("/metrics").body.decode())
-        self.assertEqual([client.getpeername()[1] for client in clients.values()], [1000, 1000])
-
         agent.put("/v1/agent/service/deregister/web-1000")
-        wait_until("they have left", lambda: all(client.getpeername()[1] != 1000 for client in clients.values()))
+        counters = [*there, "nstat", "--ignore", "--noupdate", "TcpOutRsts"]
+        wait_until("its host has refused a test", lambda: b"TcpOutRsts" in subprocess.check_output(counters), every=0.1)
+        self.assertEqual(ports(), {1000})
+
+        ip("address flush dev far", there)
+        wait_until("they have left", lambda: 1000 not in ports())
         for to, client in clients.items():
             for send in lambda: client.send(b"?"), lambda: client.sendto(b"?", to):
                 with self.assertRaises(ConnectionRefusedError):
                     send(), client.recv(1)
 
-        server = serve("10.7.0.1", 2000)
+        register(agent, 2000, address="10.6.0.1")  # This host has no route to it yet.
+        leads_to({errno.ENETUNREACH})
+        ip("address add 10.6.0.1/32 dev near")
+        server = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        server.bind(("10.6.0.1", 2000)), server.settimeout(10 * PATIENCE)
+        register(agent, 2000, address="10.6.0.1", Weights={"Passing": 2, "Warning": 1})  # It saves the wait for the next attempt.
+        wait_until("they have moved", lambda: ports() == {2000})
         for to, client in clients.items():
-            wait_until("the socket has moved", lambda: client.getpeername()[1] == 2000)
             client.send(b"?")
             server.sendto(b"!", server.recvfrom(1)[1])
             self.assertEqual(client.recvfrom(1)[1][:2], to)

@@ -102,11 +102,15 @@ coord::Parsed<HookReport> Hook::write(Writing how, const std::vector<Redirection
         for (const auto& each : redirections)
             if (how != Writing::missing || !map_->contains(each.address)) map_->write(each);
         if (how == Writing::everything) map_->keep_only(redirections);
-        if (how != Writing::missing) follow_with_udp(redirections);
+        std::set<StuckSockets> stuck;
+        if (how != Writing::missing) stuck = follow_with_udp(redirections);
         if (map_->is_full())
             trouble = "the kernel's table is full: it holds " + std::to_string(map_entries_max) +
                       " services and instances, and leaves out the others";
-        return {HookReport{bpf::map_id(map_->handle()), trouble.empty() ? warning_ : trouble}, {}};
+        return {HookReport{bpf::map_id(map_->handle()),
+                           trouble.empty() ? warning_ : trouble,
+                           std::move(stuck)},
+                {}};
     } catch (const std::system_error& error) {
         if (map_) return {{}, error.what()};
         trouble = error.what() + advise(error);
@@ -118,13 +122,17 @@ coord::Parsed<HookReport> Hook::write(Writing how, const std::vector<Redirection
     return {HookReport{0, trouble}, {}};
 }
 
-void Hook::follow_with_udp(const std::vector<Redirection>& written) {
+std::set<StuckSockets> Hook::follow_with_udp(const std::vector<Redirection>& written) {
     RedirectionsByAddress used;
     for (const auto& each : written)
         if (is_in_set(udp_addresses_, each.address, 0)) used[each.address] = &each;
-    if (used.empty() || move_udp_sockets(config_.cgroup, origins_, used)) return;
-    warning_ = "without CAP_SYS_PTRACE, UDP sockets stay with an instance that has gone";
-    warning_until_ = std::chrono::steady_clock::now() + udp_warning_lasts;
+    if (used.empty()) return {};
+    auto moved = move_udp_sockets(config_.cgroup, origins_, used);
+    if (moved.lacks_privilege) {
+        warning_ = "without CAP_SYS_PTRACE, UDP sockets stay with an instance that has gone";
+        warning_until_ = std::chrono::steady_clock::now() + udp_warning_lasts;
+    }
+    return std::move(moved.stuck);
 }
 
 std::vector<std::uint16_t> Hook::find_used(net::Ipv4 address,

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -43,7 +44,7 @@ private:
     void attach(const bpf::Handle& cgroup);
     void refuse_collision(const bpf::Handle& cgroup) const;
 
-    void follow_with_udp(const std::vector<Redirection>& written);
+    std::set<StuckSockets> follow_with_udp(const std::vector<Redirection>& written);
 
     coord::Fallible check_routes() const;
     coord::Fallible check_rivals() const;

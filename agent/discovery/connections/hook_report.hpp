@@ -3,8 +3,13 @@
 //
 // Thread:  any; values and pure functions.
 
+#include "agent/base/net/ipv4_range.hpp"
+
+#include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string>
 
@@ -24,21 +29,43 @@ enum class Writing : char {
     everything = 'e',  // other addresses are leftovers
 };
 
+// UDP sockets of the virtual address are connected here, and cannot be moved to an instance.
+struct StuckSockets {
+    net::Ipv4 asked = 0;
+    net::Ipv4 address = 0;
+    std::uint16_t port = 0;
+
+    auto operator<=>(const StuckSockets&) const = default;
+};
+inline constexpr std::size_t stuck_sockets_max = 256;  // entries in a report, and in tests
+
 struct HookReport {
     std::uint32_t map = 0;     // its id; another one has other content. 0: nothing is redirected
     std::string trouble = {};  // why there is no map, or else a warning
+    std::set<StuckSockets> stuck = {};  // of the addresses that were written
 
     bool operator==(const HookReport&) const = default;
 };
 
+// "7 the trouble", or with stuck sockets "7@3323068418 167772161 53 the trouble"
 inline std::string encode(const HookReport& report) {
-    return std::to_string(report.map) + " " + report.trouble;
+    auto text = std::to_string(report.map);
+    for (const auto& [asked, address, port] : report.stuck)
+        text += "@" + std::to_string(asked) + " " + std::to_string(address) + " " +
+                std::to_string(port);
+    return text + " " + report.trouble;
 }
 
 inline std::optional<HookReport> parse_hook_report(const std::string& text) {
     HookReport report;
     std::istringstream words(text);
-    if (!(words >> report.map) || words.get() != ' ') return std::nullopt;
+    words >> report.map;
+    while (words.peek() == '@' && report.stuck.size() < stuck_sockets_max) {
+        StuckSockets one;
+        words.ignore() >> one.asked >> one.address >> one.port;
+        report.stuck.insert(one);
+    }
+    if (words.get() != ' ') return std::nullopt;
     std::getline(words, report.trouble);
     return report;
 }

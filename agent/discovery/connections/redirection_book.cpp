@@ -82,6 +82,14 @@ void RedirectionBook::take(const Unreachable& unreachable) {
     for (const auto& service : unreachable.changed_services) note_change(service);
 }
 
+void RedirectionBook::write_again(const std::string& name, std::optional<net::Ipv4> silent) {
+    const auto found = entries_.find(name);
+    if (found == entries_.end()) return;
+    found->second.written.reset();
+    if (silent) found->second.silent.insert(*silent);
+    changed_.insert(name);
+}
+
 void RedirectionBook::follow_saved_catalog() {
     gives_up_core_at_.reset();
     for (auto& [name, entry] : entries_) {
@@ -107,14 +115,14 @@ RedirectionBook::Batch RedirectionBook::make_batch(TimePoint now) {
         auto& published = batch.names[name];
         const auto found = entries_.find(name);
         if (found == entries_.end()) continue;
-        auto& [address, written, holders] = found->second;
+        auto& [address, written, holders, silent] = found->second;
         published = address;
         const auto [tag, service] = split_name(name);
         const auto view = catalog::unite(catalog::spellings(services_, service));
         auto wanted = view ? choose_targets(address, *view, rules_, tag) : Redirection{address};
         if (!tag.empty() && current_since_ && wanted.any != PortTargets())
             batch.untagged.merge(holders.take_former(*view, tag, address));
-        if (wanted != written) batch.redirections.push_back(wanted);
+        if (wanted != written) batch.redirections.emplace_back(wanted).silent.swap(silent);
         written = std::move(wanted);
     }
     return batch;

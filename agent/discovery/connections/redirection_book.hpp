@@ -44,6 +44,8 @@ public:
     void take(const catalog::Publication& publication, TimePoint now);
     void take(const VirtualAddresses& addresses);
     void take(const Unreachable& unreachable);
+    // The next batch has the name even if nothing has changed. See Redirection::silent.
+    void write_again(const std::string& name, std::optional<net::Ipv4> silent);
 
     [[nodiscard]] bool has_changes() const { return map_ != 0 && !changed_.empty(); }
     // Empty until the hook has reported a map. Call settle() before the next one.
@@ -60,6 +62,7 @@ private:
         net::Ipv4 address = 0;
         std::optional<Redirection> written = {};
         TagHolders holders = {};
+        std::set<net::Ipv4> silent = {};
     };
 
     [[nodiscard]] std::vector<std::string> find_names(const std::string& service) const;

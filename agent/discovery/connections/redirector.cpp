@@ -4,7 +4,10 @@
 #include "agent/discovery/connections/host_state.hpp"
 #include "coord/base/log.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <fstream>
 #include <utility>
@@ -21,6 +24,9 @@ constexpr int rest_share = 4;
 constexpr std::chrono::milliseconds rest_min{10};
 constexpr std::chrono::milliseconds rest_max{250};
 constexpr std::size_t counted_names_max = 1000;  // in the metrics
+// The pauses before the tests of a host at which UDP sockets are stuck. Then the hook looks for them again.
+constexpr std::array stuck_pauses_s{1, 5, 5, 5, 5, 5};
+constexpr std::chrono::seconds stuck_test_timeout{4};  // The kernel sends at least three SYNs.
 
 std::string read_first_line(const std::filesystem::path& file) {
     std::string line;
@@ -39,7 +45,7 @@ std::optional<Problem> find_hook_problem(const coord::Parsed<HookReport>& reply)
         return Problem{.name = hook_fails,
                        .text = "cannot update virtual addresses: " + reply.error,
                        .next_here = reply.code == needs_setup ? setup_command : ""};
-    const auto& [map, trouble] = *reply.value;
+    const auto& [map, trouble, stuck] = *reply.value;
     if (map == 0) return Problem{hook_fails, "virtual addresses are off: " + trouble};
     if (trouble.empty()) return std::nullopt;
     return Problem{"hook_impaired", "virtual addresses: " + trouble};
@@ -50,8 +56,10 @@ std::optional<Problem> find_hook_problem(const coord::Parsed<HookReport>& reply)
 Redirector::Redirector(boost::asio::io_context& io,
                        coord::Executor& disk,
                        RedirectorOptions options)
-    : disk_(disk),
+    : io_(io),
+      disk_(disk),
       hook_table_(options.hook_table),
+      prober_(options.prober),
       closer_(options.closer),
       settings_(std::move(options.settings)),
       this_boot_(name_kernel_boot(options.clocks)),
@@ -111,9 +119,11 @@ bool Redirector::is_overdue() const {
 
 Problems Redirector::problems() const {
     if (is_overdue() && (!problem_ || problem_->name != hook_fails))
-        return {{.name = hook_fails,
-                 .text = "cannot update virtual addresses: the root helper does not answer",
-                 .next_here = setup_command}};
+        return {
+            {.name = hook_fails,
+             .text =
+                 "cannot update virtual addresses: the root helper or the kernel does not answer",
+             .next_here = setup_command}};
     return problem_ ? Problems{*problem_} : Problems();
 }
 
@@ -141,6 +151,40 @@ coord::Task<coord::Parsed<HookReport>> Redirector::send(const RedirectionBook::B
     co_return report;
 }
 
+void Redirector::watch_stuck(const coord::Loop::Run& run,
+                             const RedirectionBook::Batch& batch,
+                             const std::set<StuckSockets>& all) {
+    for (const auto& [name, address] : batch.names) {
+        if (!address) continue;
+        for (auto one = all.lower_bound({*address}); one != all.end() && one->asked == *address;
+             ++one)
+            if (stuck_.size() < stuck_sockets_max && stuck_.insert(*one).second)
+                coord::spawn(io_, "test a host", test_host(run, name, *one));
+    }
+}
+
+// Also an instance with only UDP has a kernel that refuses the test.
+coord::Task<void>
+Redirector::test_host(coord::Loop::Run run, std::string name, StuckSockets stuck) {
+    if (run.has_ended()) co_return;
+    const host::PortTest test{{net::format_ipv4(stuck.address), stuck.port}, stuck_test_timeout};
+    boost::asio::steady_timer timer(io_);
+    std::optional<net::Ipv4> silent;
+    for (const auto pause : stuck_pauses_s) {
+        timer.expires_after(std::chrono::seconds(pause));
+        co_await timer.async_wait(coord::use_tuple);
+        if (run.has_ended()) co_return;
+        const auto tried = co_await prober_.test(test);
+        if (run.has_ended()) co_return;
+        if (tried.answer != host::PortAnswer::silent) continue;
+        silent = stuck.address;
+        break;
+    }
+    stuck_.erase(stuck);
+    book_.write_again(name, silent);
+    wake();
+}
+
 coord::Task<void> Redirector::keep_hook(coord::Loop::Run run) {
     const auto begun = std::chrono::steady_clock::now();
     const auto batch = book_.make_batch(begun);
@@ -158,6 +202,7 @@ coord::Task<void> Redirector::keep_hook(coord::Loop::Run run) {
     if (map.value_or(0) != 0) {
         closer_.close(std::exchange(untagged_, {}));
         count_targets(batch);
+        watch_stuck(run, batch, reply.value->stuck);
     }
     if (auto names = book_.settle(batch, map); names && subscriber_)
         subscriber_(std::make_shared<const VirtualNames>(std::move(*names)));

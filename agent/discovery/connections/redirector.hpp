@@ -6,11 +6,13 @@
 // Thread:  agent.
 // Holds:   one request is in progress at a time; changes meanwhile go with the next. Without changes
 //          it asks every second, so a hook that was lost is attached again. stop() leaves the hook.
-//          With `virtual = false` it only removes the hook of an earlier run.
+//          With `virtual = false` it only removes the hook of an earlier run. It tests the hosts at which
+//          UDP sockets are stuck: that an instance has left the answers does not prove its death.
 // Fails:   each failure is a problem, and is retried.
 
 #include "agent/base/host/clocks.hpp"
 #include "agent/base/host/hook_table.hpp"
+#include "agent/base/host/prober.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/connections/closer.hpp"
 #include "agent/discovery/connections/redirection_book.hpp"
@@ -27,6 +29,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,6 +38,7 @@ namespace agent::connections {
 struct RedirectorOptions {
     const host::Clocks& clocks;
     host::HookTable& hook_table;
+    host::Prober& prober;
     Closer& closer;
     DutySettings settings;
     catalog::Question question;
@@ -61,18 +65,25 @@ private:
     coord::Task<void> keep_hook(coord::Loop::Run run);
     coord::Task<void> remove_old_hook(coord::Loop::Run run);
     coord::Task<coord::Parsed<HookReport>> send(const RedirectionBook::Batch& batch);
+    void watch_stuck(const coord::Loop::Run& run,
+                     const RedirectionBook::Batch& batch,
+                     const std::set<StuckSockets>& all);
+    coord::Task<void> test_host(coord::Loop::Run run, std::string name, StuckSockets stuck);
     void wake();
     [[nodiscard]] bool is_overdue() const;  // the request that waits
     void count_targets(const RedirectionBook::Batch& batch);
     void set_problem(std::optional<Problem> problem);
 
+    boost::asio::io_context& io_;
     coord::Executor& disk_;
     host::HookTable& hook_table_;
+    host::Prober& prober_;
     Closer& closer_;
     const DutySettings settings_;
-    const std::string this_boot_;  // the line of the mark: no hook outlasts a reboot
-    RedirectionBook book_;         // It has no services with `virtual = false`.
-    UnwantedPeers untagged_;       // They are closed when the hook leads elsewhere.
+    const std::string this_boot_;   // the line of the mark: no hook outlasts a reboot
+    RedirectionBook book_;          // It has no services with `virtual = false`.
+    UnwantedPeers untagged_;        // They are closed when the hook leads elsewhere.
+    std::set<StuckSockets> stuck_;  // Their hosts are being tested.
     mutable std::mutex of_counts_;
     std::map<std::string, std::size_t> target_counts_;  // by name
     Subscriber subscriber_;

@@ -86,7 +86,7 @@ std::string encode(const std::vector<Redirection>& redirections) {
             add(port);
             add_targets(targets);
         }
-        for (const auto address : redirection.registered) {
+        for (const auto address : redirection.silent) {
             text += '@';
             add(address);
         }
@@ -97,7 +97,7 @@ std::string encode(const std::vector<Redirection>& redirections) {
 std::optional<std::vector<Redirection>> parse_redirections(std::string_view text) {
     std::vector<Redirection> redirections;
     while (!text.empty()) {
-        auto& [address, any, named, registered] = redirections.emplace_back();
+        auto& [address, any, named, silent] = redirections.emplace_back();
         if (!take_number(text, address) || !take_port_targets(text, any)) return std::nullopt;
         while (text.starts_with(':')) {
             text.remove_prefix(1);
@@ -110,7 +110,7 @@ std::optional<std::vector<Redirection>> parse_redirections(std::string_view text
             text.remove_prefix(1);
             net::Ipv4 host = 0;
             if (!take_number(text, host)) return std::nullopt;
-            registered.insert(host);
+            silent.insert(host);
         }
     }
     return redirections;

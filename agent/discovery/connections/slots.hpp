@@ -39,8 +39,8 @@ struct Redirection {
     net::Ipv4 address = 0;
     PortTargets any = {};
     std::map<std::uint16_t, PortTargets> named = {};  // These ports are exceptions. None is 0.
-    // While a port has no target: the addresses of the instances that have not gone.
-    std::set<net::Ipv4> registered = {};
+    // Hosts that are down. UDP sockets that cannot leave them are refused from now on.
+    std::set<net::Ipv4> silent = {};
 
     [[nodiscard]] const PortTargets& at(std::uint16_t port) const {
         const auto found = named.find(port);
@@ -64,7 +64,7 @@ struct Slot {
 std::vector<Slot> make_slots(const Targets& targets);
 
 // Numbers with spaces between them, a colon before each named port, and an @ before each address of
-// `registered`.
+// `silent`.
 std::string encode(const std::vector<Redirection>& redirections);
 // Also refuses a loopback address for containers.
 std::optional<std::vector<Redirection>> parse_redirections(std::string_view text);

@@ -42,36 +42,19 @@ std::vector<catalog::Choice> select_tagged(const catalog::ServiceView& service,
     return catalog::select(service, question);
 }
 
-std::optional<net::Ipv4> find_ipv4(const catalog::InstanceView& instance) {
-    boost::system::error_code other;
-    const auto ipv4 = boost::asio::ip::make_address_v4(catalog::lan_addresses(instance)[0], other);
-    return other ? std::nullopt : std::optional(ipv4.to_uint());
-}
-
-// The instances of a lost site have gone, though their copies stay.
-std::set<net::Ipv4> list_registered(const catalog::ServiceView& service, const TargetRules& rules) {
-    std::set<net::Ipv4> addresses;
-    for (const auto& choice : catalog::select(service, rules.question)) {
-        const auto address = find_ipv4(*choice.instance);
-        if (address && !is_loopback(*address) && choice.rule != catalog::Rule::other_site)
-            addresses.insert(*address);
-    }
-    return addresses;
-}
-
 // Returns nothing if no connection may go to the instance.
 std::optional<RankedTarget>
 rank_target(const catalog::Choice& choice, std::uint16_t port, const TargetRules& rules) {
     if (!catalog::is_in(choice.rule) || choice.rule == catalog::Rule::stand_by) return std::nullopt;
     const auto& instance = *choice.instance;
-    const auto address = find_ipv4(instance);
-    if (!address || rules.range.contains(*address)) return std::nullopt;
-    const boost::asio::ip::address_v4 ipv4(*address);
+    boost::system::error_code other;
+    const auto ipv4 = boost::asio::ip::make_address_v4(catalog::lan_addresses(instance)[0], other);
+    if (other || rules.range.contains(ipv4.to_uint())) return std::nullopt;
     const auto weight = catalog::weight_of(instance);
     const auto& unreachable = rules.unreachable.endpoints;
     const bool is_unreachable =
         unreachable.contains({ipv4, port}) || unreachable.contains({ipv4, instance.record.port()});
-    return RankedTarget{{*address, port, std::max<std::uint16_t>(weight, 1)},
+    return RankedTarget{{ipv4.to_uint(), port, std::max<std::uint16_t>(weight, 1)},
                         {is_unreachable, choice.priority, weight == 0}};
 }
 
@@ -115,9 +98,6 @@ Redirection choose_targets(net::Ipv4 address,
     Redirection redirection{address, take_best_for_all(std::move(usable))};
     for (auto& [port, targets] : named)
         redirection.named[port] = take_best_for_all(std::move(targets));
-    const auto is_refused = [](const auto& port) { return port.second.of_containers.empty(); };
-    if (redirection.any.of_containers.empty() || std::ranges::any_of(redirection.named, is_refused))
-        redirection.registered = list_registered(service, rules);
     return redirection;
 }
 

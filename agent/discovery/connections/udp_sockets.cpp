@@ -4,6 +4,7 @@
 #include "agent/base/host/held_sockets.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/discovery/connections/hook_program.hpp"
+#include "agent/discovery/connections/hook_report.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -73,36 +74,50 @@ bool connect_again(int socket, const bpf::Handle& origins, SocketOrigin origin, 
     return true;
 }
 
-// A host that is down refuses nothing, so the socket's own kernel must. The hook forgets the origin
-// of a socket that connects to a real address, but a later move needs it.
-void refuse_if_gone(int socket,
-                    const bpf::Handle& origins,
-                    SocketOrigin origin,
-                    const Redirection& redirection) {
+// A host that is down refuses nothing, so the socket's own kernel must. Returns whether the socket may
+// have to move later, without a change of its virtual address.
+bool stay_or_refuse(int socket, SocketOrigin& origin, const Redirection& redirection) {
     const auto address = unpack_endpoint(origin.target).first;
     const auto own = read_source_address(socket);
-    if (address == own || is_loopback(address) || redirection.registered.contains(address)) return;
-    origin.target = pack_endpoint(own, discard_port);
-    connect_to_packed(socket, origin.target);
+    const auto closed = pack_endpoint(own, discard_port);
+    if (redirection.silent.contains(address) && connect_to_packed(socket, closed))
+        origin.target = closed;
+    else if (address != own && !is_loopback(address))
+        return true;
+    return !redirection.at(unpack_endpoint(origin.asked).second).of_containers.empty();
+}
+
+void move_socket(int socket,
+                 const bpf::Handle& origins,
+                 const RedirectionsByAddress& changed,
+                 bool is_here,
+                 MovedSockets& moved) {
+    SocketOrigin origin;
+    if (!bpf::read_of_socket(origins, socket, &origin)) return;
+    const auto found = changed.find(unpack_endpoint(origin.asked).first);
+    if (found == changed.end() || !must_move(origin, *found->second) ||
+        connect_again(socket, origins, origin, is_here))
+        return;
+    const bool is_stuck = stay_or_refuse(socket, origin, *found->second);
+    // The hook has noted a target without a route, or has forgotten the origin for a real address.
     bpf::write_of_socket(origins, socket, &origin);
+    const auto [address, port] = unpack_endpoint(origin.target);
+    if (is_stuck && moved.stuck.size() < stuck_sockets_max)
+        moved.stuck.insert({found->first, address, port});
 }
 
 }  // namespace
 
-bool move_udp_sockets(const std::string& cgroup,
-                      const bpf::Handle& origins,
-                      const RedirectionsByAddress& changed) {
+MovedSockets move_udp_sockets(const std::string& cgroup,
+                              const bpf::Handle& origins,
+                              const RedirectionsByAddress& changed) {
     auto processes = host::list_group_processes(cgroup);
     if (!processes.here.empty()) processes.elsewhere[""] = std::move(processes.here);
+    MovedSockets moved;
     std::size_t unseen = 0;
     for (const auto& [network, inside] : processes.elsewhere) {
         const auto move = [&, is_here = network.empty()](int socket) {
-            SocketOrigin origin;
-            if (!bpf::read_of_socket(origins, socket, &origin)) return true;
-            const auto found = changed.find(unpack_endpoint(origin.asked).first);
-            if (found != changed.end() && must_move(origin, *found->second) &&
-                !connect_again(socket, origins, origin, is_here))
-                refuse_if_gone(socket, origins, origin, *found->second);
+            move_socket(socket, origins, changed, is_here, moved);
             return true;
         };
         std::set<std::uint64_t> inodes;
@@ -112,7 +127,8 @@ bool move_udp_sockets(const std::string& cgroup,
         for (const auto& [inode, holder] : host::find_holders(inside, inodes))
             if (host::borrow_socket(holder, inode, move)) --unseen;
     }
-    return unseen == 0 || host::has_capability(CAP_SYS_PTRACE);
+    moved.lacks_privilege = unseen > 0 && !host::has_capability(CAP_SYS_PTRACE);
+    return moved;
 }
 
 }  // namespace agent::connections

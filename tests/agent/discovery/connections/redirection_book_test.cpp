@@ -60,6 +60,30 @@ TEST_F(RedirectionBookTest, replaces_nothing_before_the_catalog_is_current) {
     EXPECT_EQ(batch.how, Writing::changes);
 }
 
+TEST_F(RedirectionBookTest, names_a_silent_host_once) {
+    serve("web", 80);
+    step();
+    auto wanted = to(first, 80);
+    wanted.silent = {0x0A00'0002};
+
+    book.write_again("web", 0x0A00'0002);
+    book.write_again("unknown", 0x0A00'0002);
+    step();
+    EXPECT_EQ(batch.redirections, Written{wanted});
+
+    book.write_again("web", std::nullopt);
+    step();
+    EXPECT_EQ(batch.redirections, Written{to(first, 80)});
+}
+
+TEST(HookReports, are_read_as_they_were_written) {
+    for (const auto& report :
+         {HookReport{7}, HookReport{7, "@1 is full", {{1, 2, 53}, {1, 3, 53}}}})
+        EXPECT_EQ(parse_hook_report(encode(report)), report);
+    for (const auto* text : {"", "x ", "7", "7@ ", "7@1 2 ", "7@1 2 65536 ", "7@1 2 53"})
+        EXPECT_FALSE(parse_hook_report(text)) << text;
+}
+
 TEST_F(RedirectionBookTest, refuses_to_explain_too_many_destinations) {
     const std::vector<support::Instance> instances(1000, {{}, "10.0.0.1", 80});
     const auto web = support::make_service("web", instances);

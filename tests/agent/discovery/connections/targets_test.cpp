@@ -50,19 +50,6 @@ TEST_F(TargetChoice, leaves_out_unreachable_instances_but_never_the_last) {
     EXPECT_EQ(ports(all).first, (Ports{1, 2})) << "and not the one that stands by";
 }
 
-TEST_F(TargetChoice, names_the_registered_addresses_only_while_there_is_no_target) {
-    const auto registered = [this](const std::vector<support::Instance>& all, const char* tag) {
-        return choose_targets(1, *support::make_service("web", all), rules, tag).registered;
-    };
-    const support::Instance serving{.node = host};
-    const support::Instance drained{.node = host, .address = "10.0.0.2", .draining = true};
-    const support::Instance failed{.node = host, .address = "10.0.0.3", .health = Health::critical};
-
-    EXPECT_EQ(registered({serving, drained, failed}, ""), std::set<net::Ipv4>());
-    EXPECT_EQ(registered({drained, failed}, ""), (std::set<net::Ipv4>{0x0A00'0002, 0x0A00'0003}));
-    EXPECT_EQ(registered({serving}, "primary"), std::set<net::Ipv4>{0x0A00'0001});
-}
-
 TEST_F(TargetChoice, gives_containers_nothing_on_loopback) {
     const support::Instance local{.node = host, .address = "127.0.0.1", .zone = "a"};
 
