@@ -367,6 +367,7 @@ coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
     if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
     out["Waits"] = std::move(waits.reasons);
     if (waits.is_unpublished) out["Unpublished"] = true;
+    if (!api.catalog.connected()) out["CoreAway"] = true;
     if (auto stale = find_stale_hooks(api, *request.principal); !stale.empty())
         out["StaleHosts"] = std::move(stale);
     out["CachedMs"] = waits.cached.count();

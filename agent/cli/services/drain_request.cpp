@@ -44,7 +44,8 @@ DrainedTarget read_drained_target(const JsonReader& in) {
             in.flag("AskSites"),
             std::chrono::milliseconds(in.number("TtlMs")),
             in.flag("Unpublished"),
-            read_texts(in, "StaleHosts")};
+            read_texts(in, "StaleHosts"),
+            in.flag("CoreAway")};
 }
 
 ApiResult

@@ -56,6 +56,7 @@ struct DrainedTarget {
     std::chrono::milliseconds ttl{};            // how long their DNS caches may have it after that
     bool is_unpublished = false;                // The agent of its host has not applied the drain.
     std::vector<std::string> stale_hosts = {};  // They cannot update their virtual addresses.
+    bool is_core_away = false;  // Then the agent cannot tell whether the drain is published.
 };
 
 void add_parameter(std::string& path, std::string_view key, const std::string& value);

@@ -110,12 +110,14 @@ void warn_of_stale_hosts(const Console& console, const DrainedTarget& target) {
 
 int wait_until_published(const Console& console, const DrainOptions& options) {
     constexpr int forbidden = 403;  // The question needs more rights than the drain.
-    const auto give_up = Clock::now() + published_within;
+    auto timed = options;
+    timed.end =
+        std::min(Clock::now() + published_within, options.end.value_or(Clock::time_point::max()));
     for (;;) {
-        const auto answer = ask_about_target(options, "GET", drain_path(options));
+        const auto answer = ask_about_target(timed, "GET", drain_path(options));
         const auto* failure = std::get_if<ApiFailure>(&answer);
         const auto* target = std::get_if<DrainedTarget>(&answer);
-        if (target != nullptr && !target->is_unpublished) {
+        if (target != nullptr && !target->is_unpublished && !target->is_core_away) {
             warn_of_stale_hosts(console, *target);
             return exit_ok;
         }
@@ -123,13 +125,14 @@ int wait_until_published(const Console& console, const DrainOptions& options) {
             return complain(console,
                             "drain",
                             {exit_ok, "warning: cannot confirm the drain: " + failure->message});
-        if (Clock::now() >= give_up) {
-            if (target != nullptr) return complain_of_unpublished(console, *target);
-            return complain(
-                console,
-                "drain",
-                {exit_late,
-                 "the drain was accepted, but may not be in force: " + failure->message});
+        if (Clock::now() + asking_pause >= *timed.end) {
+            if (target != nullptr && target->is_unpublished)
+                return complain_of_unpublished(console, *target);
+            const auto why =
+                failure != nullptr ? failure->message : "the agent has no connection to the core";
+            return complain(console,
+                            "drain",
+                            {exit_late, "the drain was accepted, but may not be in force: " + why});
         }
         pause_for(asking_pause);
     }

@@ -118,18 +118,16 @@ TEST(DrainCommand, fails_if_the_agent_of_the_host_does_not_publish_the_drain) {
 }
 
 TEST(DrainCommand, succeeds_without_a_confirmation_only_if_it_may_not_ask_for_one) {
-    for (const auto& [status, code] :
-         {std::pair(403, agent::cli::exit_ok), std::pair(500, agent::cli::exit_late)}) {
-        tests::FakeAgent fake([refusal = status](const auto& request, const auto&) {
-            auto reply = found("");
-            if (request.starts_with("GET")) reply.status = refusal;
-            return reply;
+    const auto drain = [](const tests::FakeReply& answer) {
+        const tests::FakeAgent fake([&answer](const auto& request, const auto&) {
+            return request.starts_with("GET") ? answer : found();
         });
+        return tests::run_command({"drain", "web/1", "--now", "--http-addr", fake.address()}).code;
+    };
 
-        EXPECT_EQ(
-            tests::run_command({"drain", "web/1", "--now", "--http-addr", fake.address()}).code,
-            code);
-    }
+    EXPECT_EQ(drain({403, "Permission denied"}), agent::cli::exit_ok);
+    EXPECT_EQ(drain({500, "No cluster leader"}), agent::cli::exit_late);
+    EXPECT_EQ(drain(found(R"(,"CoreAway":true)")), agent::cli::exit_late);
 }
 
 TEST(DrainCommand, says_if_the_host_stays_drained) {
