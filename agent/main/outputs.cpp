@@ -89,6 +89,7 @@ const Outputs& build_outputs(const Identity& self, const Knowledge& known, const
         self.disk,
         connections::RedirectorOptions{outside.clocks,
                                        outside.hook_table,
+                                       outside.prober,
                                        closer,
                                        {config.connections, config.data_dir},
                                        catalog::dns_question(config.dns, config.zone)});

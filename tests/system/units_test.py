@@ -229,6 +229,25 @@ class Units(InstalledAgent):
         self.expect({"web": 8080})
         self.assertNotIn("gone", self.changes())
 
+    def test_a_units_service_stays_if_its_file_is_invalid_when_the_agent_restarts(self):
+        file, declaration = "/etc/roster/services.d/web.toml", '[[service]]\nname = "web"\nunit = "web.service"\nport = 8080\n'
+        self.unit("web.service")
+        self.host.write(file, declaration)
+        self.systemctl("start", "roster", "web")
+        self.expect({"web": 8080})
+
+        self.host.write(file, declaration + "tags = [\n")
+        self.systemctl("restart", "roster")
+        self.systemctl("kill", "--signal=KILL", "web")
+
+        wait_until("its unit is followed", lambda: [check["Status"] for check in self.get("/v1/agent/checks").values()
+                                                    if check["CheckID"] == "systemd:web"] == ["critical"])
+        self.systemctl("start", "web")
+        self.expect({"web": 8080})
+        self.assertNotIn("gone", self.changes())
+        self.host.run("rm", file)
+        self.expect({})
+
     def test_instances_of_a_template_are_found_with_their_ports(self):
         self.unit("web@.service", f"{SERVER} %i")
         self.configure('[[service]]\nname = "web"\nunit = "web@*.service"\ntags = ["on-%i"]\n')

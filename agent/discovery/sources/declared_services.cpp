@@ -107,7 +107,7 @@ config::ServicesFile DeclaredServices::take_declarations() {
     if (!repairs_.empty()) repairables_ = config::list_repairables({services, checks, repairs_});
     const auto of_units = std::stable_partition(
         services.begin(), services.end(), [](const auto& service) { return service.unit.empty(); });
-    units_.set_rules({of_units, services.end()});
+    units_.set_rules({of_units, services.end()}, directory_.is_whole());
     services.erase(of_units, services.end());
     return {std::move(services), std::move(checks)};
 }

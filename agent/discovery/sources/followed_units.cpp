@@ -85,14 +85,16 @@ std::string join(const std::set<std::uint16_t>& ports) {
 void FollowedUnits::restore(const ServiceDefinition& service) {
     auto& followed = units_[service.unit];
     followed.ids.insert(service.id);
+    followed.restored.insert(service.id);
     followed.port = service.port;
     followed.failure = "its unit " + service.unit + " ended while its agent did not run";
     followed.open_ports.insert(service.port);
     owners_[service.id] = service.unit;
 }
 
-void FollowedUnits::set_rules(std::vector<ServiceDefinition> rules) {
+void FollowedUnits::set_rules(std::vector<ServiceDefinition> rules, bool are_all) {
     rules_ = std::move(rules);
+    has_all_rules_ = are_all;
     for (const auto& [name, followed] : units_) {
         if (followed.unit) refresh(name);
     }
@@ -339,7 +341,7 @@ void FollowedUnits::offer(const std::string& name, Followed& followed) {
     if (followed.lacks_container) orders_.without_container.insert(name);
     if (has_any_port && followed.looks == 0) orders_.without_port.insert(name);
     withdraw(followed, ids);
-    followed.ids = std::move(ids);
+    followed.ids.merge(ids);
     if (complete == followed.registered) return;
     followed.registered = complete;
     std::move(complete.begin(), complete.end(), std::back_inserter(orders_.to_register));
@@ -357,8 +359,11 @@ std::string FollowedUnits::offerer_of(const ServiceDefinition& service,
 }
 
 void FollowedUnits::withdraw(Followed& followed, const std::set<std::string>& kept) {
+    const bool may_be_declared =
+        !is_gone(followed.unit) && (!has_all_rules_ || !followed.refusal.empty());
     for (const auto& id : std::exchange(followed.ids, {})) {
-        if (kept.contains(id)) {
+        if (kept.contains(id) || !may_be_declared) followed.restored.erase(id);
+        if (kept.contains(id) || followed.restored.contains(id)) {
             followed.ids.insert(id);
             continue;
         }

@@ -41,8 +41,9 @@ public:
     void restore(const ServiceDefinition& service);
     // That process has seen all starts up to this time, and none that came later.
     void set_followed_until(std::uint64_t monotonic_us) { followed_until_us_ = monotonic_us; }
-    // The services of the configuration that have a unit, or a pattern of units.
-    void set_rules(std::vector<ServiceDefinition> rules);
+    // The services of the configuration that have a unit, or a pattern of units. `are_all` is false
+    // while a file has been invalid since the start: it may declare what was restored.
+    void set_rules(std::vector<ServiceDefinition> rules, bool are_all = true);
     void set_checks(const std::vector<Check>& checks);
 
     // `declared` comes from the unit's own files. If these have an error, their previous
@@ -75,6 +76,8 @@ private:
         std::vector<config::RepairRule> repairs;    // by its files
         std::vector<ServiceDefinition> registered;  // since it became active
         std::set<std::string> ids;                  // of its services
+        std::set<std::string>
+            restored;  // those of them whose declaration was not seen since the start
         std::uint32_t failures = 0;
         std::string failure;    // since it was last active; empty: it has not failed
         std::string complaint;  // the last one
@@ -106,6 +109,7 @@ private:
     bool is_listed_ = false;  // before, a unit that was not reported is unknown, not gone
     std::uint64_t followed_until_us_ = 0;
     std::vector<ServiceDefinition> rules_;
+    bool has_all_rules_ = true;
     std::map<std::string, Followed> units_;
     std::map<std::string, std::set<std::string>> checks_;   // ids by unit
     std::map<std::string, std::set<std::string>> checked_;  // ids of their services, by unit

@@ -54,8 +54,8 @@ void SystemdUnits::stop() {
     looking_.stop();
 }
 
-void SystemdUnits::set_rules(std::vector<ServiceDefinition> rules) {
-    followed_.set_rules(std::move(rules));
+void SystemdUnits::set_rules(std::vector<ServiceDefinition> rules, bool are_all) {
+    followed_.set_rules(std::move(rules), are_all);
     carry_out();
 }
 

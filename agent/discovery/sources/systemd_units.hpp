@@ -37,7 +37,7 @@ public:
                std::chrono::steady_clock::time_point saved);
     void stop();
     // The services of the configuration that have a unit.
-    void set_rules(std::vector<ServiceDefinition> rules);
+    void set_rules(std::vector<ServiceDefinition> rules, bool are_all);
     void set_checks(const std::vector<Check>& checks);
     void hold(const std::string& name, bool is_held);
     [[nodiscard]] const host::Unit* find(const std::string& name) const {

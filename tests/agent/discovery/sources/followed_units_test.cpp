@@ -425,6 +425,26 @@ TEST(FollowedUnitsOfARestart, a_port_that_was_found_is_kept_until_it_is_found_ag
     EXPECT_EQ(units.take_orders().to_register.at(0).port, 8081);
 }
 
+TEST(FollowedUnitsOfARestart, a_service_stays_while_an_invalid_file_may_declare_it) {
+    for (const bool is_of_unit : {false, true}) {
+        agent::sources::FollowedUnits units;
+        units.restore(*declaration(80).service);
+        agent::config::UnitDeclaration section;
+        section.fault = is_of_unit ? "web.service:7: unknown key" : "";
+
+        units.set_rules({}, is_of_unit);
+        units.load(state("active"), section);
+        units.listed();
+        units.change(state("failed"));
+        units.change(state("active"));
+        EXPECT_TRUE(units.take_orders().to_deregister.empty());
+
+        units.set_rules({});
+        units.load(state("active"), {});
+        EXPECT_THAT(units.take_orders().to_deregister, testing::ElementsAre("web"));
+    }
+}
+
 TEST(FollowedUnitsOfARestart, a_start_is_told_only_if_no_agent_has_seen_it) {
     agent::sources::FollowedUnits units;
     units.set_followed_until(10);
