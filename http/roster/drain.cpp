@@ -95,10 +95,11 @@ std::variant<DrainTarget, Response> find_target(const Api& api, const Request& r
     return target;
 }
 
-coord::Task<bool> is_registered_here(Api& api, std::string id) {
+// A unit that is stopped for a deployment has only its drain. Other hosts may have the same id.
+coord::Task<bool> is_known_here(Api& api, std::string id) {
     std::function<coord::Task<bool>()> work = [&registrar = api.stores.registrar,
                                                id]() -> coord::Task<bool> {
-        co_return registrar.services().contains(id);
+        co_return registrar.services().contains(id) || registrar.drained().services.contains(id);
     };
     const auto is_here = co_await api.agent.run<bool>(std::move(work), agent_patience);
     co_return is_here.value_or(false);
@@ -117,7 +118,7 @@ coord::Task<std::variant<DrainTarget, Response>> search_target(Api& api, const R
         }
         co_return find_target(api, request);
     }
-    const bool is_here = co_await is_registered_here(api, id);
+    const bool is_here = co_await is_known_here(api, id);
     if (is_here) co_return DrainTarget{api.options.node, id};
     if (auto refusal = co_await learn(api, SubjectKind::instance, id))
         co_return std::move(*refusal);
@@ -354,7 +355,7 @@ coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
     const auto target =
         refusal == nullptr ? std::get<DrainTarget>(found) : named_target(api, request);
     if (!may_have_ended && !target.service_id.empty() && hosts_of(api, target).empty()) {
-        const bool is_here = co_await is_registered_here(api, target.service_id);
+        const bool is_here = co_await is_known_here(api, target.service_id);
         if (!is_here) co_return plain(404, "Unknown service ID \"" + target.service_id + "\"");
     }
     auto out = encode(target);

@@ -528,7 +528,7 @@ class Script:
                 self.wait(lambda: False, 2)  # The latest changes come after the rows.
                 assert "web is gone" not in browser.text(), browser.text()
                 browser.open("http://127.0.0.1:8500/ui/#/services/web")
-                browser.wait_for("the host is named", lambda: any(host.name in line and "is gone" in line for line in browser.texts("main li, main tr")))
+                browser.wait_for("the host is named", lambda: f"web on {host.name} has been gone" in browser.text())
 
         host = self.host(SERVICES["web"].hosts)
         with self.fault("ended", delay=DRAIN_TIME):

@@ -240,8 +240,7 @@ class Units(InstalledAgent):
         self.systemctl("restart", "roster")
         self.systemctl("kill", "--signal=KILL", "web")
 
-        wait_until("its unit is followed", lambda: [check["Status"] for check in self.get("/v1/agent/checks").values()
-                                                    if check["CheckID"] == "systemd:web"] == ["critical"])
+        self.expect({"web": "failed: signal 9"})
         self.systemctl("start", "web")
         self.expect({"web": 8080})
         self.assertNotIn("gone", self.changes())
@@ -309,6 +308,21 @@ class Units(InstalledAgent):
         self.assertIn("is critical", self.host.run(ROSTER, "register", "--name", "db", "--check-tcp", "127.0.0.1:1").stderr)
         self.systemctl("stop", "roster")
         self.assertIn("warning", self.host.run(ROSTER, "deregister", "--unit", "web@8080").stderr)
+
+    def test_a_stopped_unit_is_undrained_though_another_host_has_its_id(self):
+        self.unit("web.service", roster="Port=8080")
+        self.systemctl("start", "roster", "web")
+        self.expect({"web": 8080})
+        other = {"Node": "other", "Address": "127.0.0.9", "Service": {"Service": "shop", "ID": "web", "Port": 8080}}
+        self.host.run("curl", "-sf", "-XPUT", "-d", json.dumps(other), "localhost:8500/v1/catalog/register")
+        self.host.run(ROSTER, "drain", "web", "--now")
+        self.systemctl("stop", "web")
+        self.expect({})
+
+        self.host.run(ROSTER, "undrain", "web")
+
+        self.systemctl("start", "web")
+        wait_until("it serves", lambda: self.get("/v1/health/service/web?passing"))
 
     def test_clients_leave_before_a_unit_stops(self):
         """The unit's ExecStop= writes down the answer that clients would still get."""

@@ -90,13 +90,16 @@ private:
     Clock::time_point caches_expire_ = Clock::now();
 };
 
-int complain_of_unpublished(const Console& console, const DrainedTarget& target) {
-    return complain(
-        console,
-        "drain",
-        {exit_late,
-         "the drain is not in force, so clients still come: it has ended, or the agent of " +
-             target.node + " has yet to publish it. See 'roster status'"});
+int complain_of_unpublished(const Console& console,
+                            const DrainOptions& options,
+                            const DrainedTarget& target) {
+    const std::string cause = options.stopping ? "the unit is not stopping" : "it has ended";
+    return complain(console,
+                    "drain",
+                    {exit_late,
+                     "the drain is not in force, so clients still come: " + cause +
+                         ", or the agent of " + target.node +
+                         " has yet to publish it. See 'roster status'"});
 }
 
 void warn_of_stale_hosts(const Console& console, const DrainedTarget& target) {
@@ -127,7 +130,7 @@ int wait_until_published(const Console& console, const DrainOptions& options) {
                             {exit_ok, "warning: cannot confirm the drain: " + failure->message});
         if (Clock::now() + asking_pause >= *timed.end) {
             if (target != nullptr && target->is_unpublished)
-                return complain_of_unpublished(console, *target);
+                return complain_of_unpublished(console, options, *target);
             const auto why =
                 failure != nullptr ? failure->message : "the agent has no connection to the core";
             return complain(console,
@@ -167,7 +170,7 @@ int wait_for_clients(const Console& console,
                              "the drain ended after " + net::short_duration(*until) +
                                  ", but clients may still come from: " + format_waits(target)});
         if (now >= give_up || is_cut) {
-            if (target.is_unpublished) return complain_of_unpublished(console, target);
+            if (target.is_unpublished) return complain_of_unpublished(console, options, target);
             const auto waited =
                 wait && !is_cut ? *wait : std::chrono::floor<std::chrono::seconds>(now - begin);
             return complain(console,
