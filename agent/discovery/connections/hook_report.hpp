@@ -47,26 +47,26 @@ struct HookReport {
     bool operator==(const HookReport&) const = default;
 };
 
-// "7 the trouble", or with stuck sockets "7@3323068418 167772161 53 the trouble"
+// "7 the trouble". Stuck sockets follow in a second line, which an agent of 0.4.0 ignores.
 inline std::string encode(const HookReport& report) {
-    auto text = std::to_string(report.map);
-    for (const auto& [asked, address, port] : report.stuck)
-        text += "@" + std::to_string(asked) + " " + std::to_string(address) + " " +
+    auto text = std::to_string(report.map) + " " + report.trouble;
+    const auto* separator = "\n";
+    for (const auto& [asked, address, port] : report.stuck) {
+        text += separator + std::to_string(asked) + " " + std::to_string(address) + " " +
                 std::to_string(port);
-    return text + " " + report.trouble;
+        separator = " ";
+    }
+    return text;
 }
 
 inline std::optional<HookReport> parse_hook_report(const std::string& text) {
     HookReport report;
     std::istringstream words(text);
-    words >> report.map;
-    while (words.peek() == '@' && report.stuck.size() < stuck_sockets_max) {
-        StuckSockets one;
-        words.ignore() >> one.asked >> one.address >> one.port;
-        report.stuck.insert(one);
-    }
-    if (words.get() != ' ') return std::nullopt;
+    if (!(words >> report.map) || words.get() != ' ') return std::nullopt;
     std::getline(words, report.trouble);
+    StuckSockets one;
+    while (report.stuck.size() < stuck_sockets_max && words >> one.asked >> one.address >> one.port)
+        report.stuck.insert(one);
     return report;
 }
 

@@ -40,6 +40,7 @@ RedirectionBook::explain(const catalog::ServiceView& service) const {
 void RedirectionBook::change_all() {
     for (auto& [service, entry] : entries_) {
         entry.written.reset();
+        entry.silent.clear();  // It may have waited for the hook for long.
         changed_.insert(service);
     }
 }

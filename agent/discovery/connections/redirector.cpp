@@ -176,7 +176,9 @@ Redirector::test_host(coord::Loop::Run run, std::string name, StuckSockets stuck
         if (run.has_ended()) co_return;
         const auto tried = co_await prober_.test(test);
         if (run.has_ended()) co_return;
-        if (tried.answer != host::PortAnswer::silent) continue;
+        // A firewall that rejects with "prohibited" gives the same error as ARP, but at once.
+        if (tried.answer != host::PortAnswer::silent || tried.took < std::chrono::seconds(1))
+            continue;
         silent = stuck.address;
         break;
     }

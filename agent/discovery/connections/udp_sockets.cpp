@@ -63,6 +63,7 @@ bool has_stale_source(int socket, std::uint64_t target) {
 // instance; the kernel itself refuses only 127.0.0.1. A disconnect frees that address and the port.
 // Returns false if the socket is still where it was.
 bool connect_again(int socket, const bpf::Handle& origins, SocketOrigin origin, bool is_here) {
+    const auto former = origin.target;
     const bool has_moved = connect_to_packed(socket, origin.asked);
     const bool needs_new_source = has_moved
                                       ? is_here && bpf::read_of_socket(origins, socket, &origin) &&
@@ -70,8 +71,9 @@ bool connect_again(int socket, const bpf::Handle& origins, SocketOrigin origin, 
                                       : errno == EINVAL;
     const ::sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
     if (!needs_new_source || ::connect(socket, &nowhere, sizeof nowhere) != 0) return has_moved;
-    connect_to_packed(socket, origin.asked);
-    return true;
+    if (connect_to_packed(socket, origin.asked)) return true;
+    connect_to_packed(socket, former);  // Without a peer, it would never be found again.
+    return false;
 }
 
 // A host that is down refuses nothing, so the socket's own kernel must. Returns whether the socket may

@@ -80,8 +80,9 @@ TEST(HookReports, are_read_as_they_were_written) {
     for (const auto& report :
          {HookReport{7}, HookReport{7, "@1 is full", {{1, 2, 53}, {1, 3, 53}}}})
         EXPECT_EQ(parse_hook_report(encode(report)), report);
-    for (const auto* text : {"", "x ", "7", "7@ ", "7@1 2 ", "7@1 2 65536 ", "7@1 2 53"})
-        EXPECT_FALSE(parse_hook_report(text)) << text;
+    for (const auto* text : {"", "x ", "7"}) EXPECT_FALSE(parse_hook_report(text)) << text;
+    for (const auto* text : {"7 \n", "7 \n1 2", "7 \n1 2 65536"})
+        EXPECT_EQ(parse_hook_report(text), HookReport{7}) << text;
 }
 
 TEST_F(RedirectionBookTest, refuses_to_explain_too_many_destinations) {
