@@ -1,4 +1,4 @@
-// Tested by: tests/agent/cli/services/drain_command_test.cpp
+// Tested by: tests/system/drain_test.py
 #include "agent/cli/services/drain_request.hpp"
 
 #include "agent/base/model/field_reader.hpp"
