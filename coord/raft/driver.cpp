@@ -187,6 +187,7 @@ void Driver::persisted(Time now, std::uint64_t sequence, Effects& effects) {
     step({}, effects, [&](BridgeUpdate* u) {
         return bridge_persisted(bridge_, engine_ms(now), number(last), u);
     });
+    if (const auto waiting = std::exchange(timeout_now_, {})) receive(now, *waiting, effects);
 }
 
 bool Driver::receive(Time now, const Message& message, Effects& effects) {
@@ -212,6 +213,13 @@ bool Driver::receive(Time now, const Message& message, Effects& effects) {
     // The engine reads its candidate state for these results even if it is not a candidate.
     const bool is_vote = std::holds_alternative<RequestVoteResult>(message.body);
     if (is_vote && bridge_state(bridge_) != bridge_candidate) return true;
+    // A leader of libraft 0.22.1 sends this once, when we acknowledge any entry, not only its last.
+    // Our engine would ignore it while entries are being written, and the transfer would fail.
+    const auto* timeout_now = std::get_if<TimeoutNow>(&message.body);
+    if (timeout_now != nullptr && message.term == term() && timeout_now->last_index > persisted_) {
+        timeout_now_ = message;
+        return true;
+    }
     learn_term(now, message, effects);
     const auto plain = to_bridge(message);
     step({}, effects, [&](BridgeUpdate* u) {

@@ -200,7 +200,8 @@ private:
 
     std::optional<SnapshotMetadata> snapshot_;  // the newest one on disk
     bool installing_ = false;
-    Index configuration_index_{};  // of the last committed configuration
+    std::optional<Message> timeout_now_;  // It waits until the log is on disk.
+    Index configuration_index_{};         // of the last committed configuration
     std::string configuration_;
     // The last configuration known to be committed, and those after it in the log.
     std::deque<Configuration> configurations_;

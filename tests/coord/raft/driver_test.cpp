@@ -238,6 +238,27 @@ TEST(Driver, a_leadership_transfer_needs_no_election_timeout) {
     ASSERT_TRUE(cluster.run_until([&] { return cluster.at(old).applied.size() == 21; }));
 }
 
+TEST(Driver, a_leadership_transfer_waits_for_the_last_of_several_writes) {
+    DriverCluster cluster(3);
+    const auto old = cluster.elect();
+    const auto young = other_than(old);
+    cluster.propose(old, "all have it");
+    cluster.settle();
+    cluster.delay(1ms);
+    cluster.propose(old, "on disk, and the reply is under way");
+    cluster.tick();
+    cluster.stall_disk(young, true);
+    cluster.propose(old, "being written");
+
+    cluster.hand_over(old, young);
+    for (int i = 0; i < 5; ++i) cluster.tick();
+    EXPECT_EQ(cluster.leader(), old);
+    cluster.stall_disk(young, false);
+    for (int i = 0; i < 10; ++i) cluster.tick();
+
+    EXPECT_EQ(cluster.leader(), young);
+}
+
 TEST(Driver, a_follower_forgets_its_leader_with_its_term) {
     DriverCluster cluster(3);
     const auto leader = cluster.elect();
