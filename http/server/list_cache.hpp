@@ -101,7 +101,7 @@ private:
     std::unordered_map<std::string_view, Entries::iterator> by_name_;
     const std::shared_ptr<ListCounters> counters_ = std::make_shared<ListCounters>();
     std::atomic<std::size_t> entry_bytes_ = 0;
-    TimePoint now_;
+    TimePoint now_ = std::chrono::steady_clock::now();
     coord::MetricSet metrics_;
 };
 

@@ -162,8 +162,8 @@ TEST_F(ListCacheTest, gives_a_list_that_is_behind_no_index_from_before_its_reque
 }
 
 TEST_F(ListCacheTest, forgets_a_list_that_nobody_asks_for) {
+    const auto start = std::chrono::steady_clock::now();
     ListCache cache(workers);
-    const ListCache::TimePoint start;
     ask(cache, query("web"));
 
     cache.forget_idle(start + ListCache::kept_for);
