@@ -121,6 +121,14 @@ bool may_have_secrets(const Route& route, const Need& need) {
 // state must do.
 constexpr std::chrono::milliseconds catch_up_patience{400};
 
+// The agent is ready when it has the catalog. Keys and sessions may come a moment later.
+bool needs_unread(const Api& api, const Need& need) {
+    using enum agent::rights::Resource;
+    if (need.resource == key) return !api.kv.synced();
+    return !api.consul.synced() &&
+           (need.resource == session || need.resource == event || need.resource == query);
+}
+
 bool makes_wait(std::string_view parameter) { return parameter == "index" || parameter == "hash"; }
 
 // A blocking query may wait for minutes. Its reply must show only what the caller may see then.
@@ -179,6 +187,7 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
     }
     if (!request.find_header(agent::following::catch_up_header).empty())
         co_await catch_up(api_, catch_up_patience);
+    if (needs_unread(api_, method.need)) co_await catch_up(api_, agent_patience);
     auto response = co_await method.handler(api_, request);
     if (has_outlived_rights(api_.gate, request)) {
         std::erase_if(request.target.query, [](const auto& one) { return makes_wait(one.first); });

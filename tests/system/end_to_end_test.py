@@ -263,6 +263,16 @@ class OnTheEmbeddedCore(EndToEnd, unittest.TestCase):
         wait_until("it is there again", lambda: self.agent.healthy_ports("web") == [8080])
         self.assertEqual(self.agent.get("/v1/kv/kept?raw").body, b"yes")
 
+    def test_keys_can_be_read_as_soon_as_the_agent_is_ready(self):
+        """They take longer to load than the catalog."""
+        for number in range(10):
+            self.agent.put("/v1/txn", [{"KV": {"Verb": "set", "Key": f"{number}/{key}/a/b/c/d/e/f/g/h", "Value": "eWVz"}} for key in range(64)])
+        self.agent.terminate()
+
+        self.agent.start()
+
+        self.assertEqual(self.agent.get("/v1/kv/9/63/a/b/c/d/e/f/g/h?raw").body, b"yes")
+
 
 class OnApacheZooKeeper(EndToEnd, unittest.TestCase):
     @classmethod
