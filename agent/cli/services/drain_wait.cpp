@@ -133,9 +133,10 @@ int wait_until_published(const Console& console, const DrainOptions& options) {
                 return complain_of_unpublished(console, options, *target);
             const auto why =
                 failure != nullptr ? failure->message : "the agent has no connection to the core";
-            return complain(console,
-                            "drain",
-                            {exit_late, "the drain was accepted, but may not be in force: " + why});
+            return complain(
+                console,
+                "drain",
+                {exit_late, "the drain was accepted, but is not confirmed yet: " + why});
         }
         pause_for(asking_pause);
     }
