@@ -402,14 +402,16 @@ class Script:
         before = lasting()
         with self.fault("ill"):
             kill(host, "mq", "STOP")
-            self.wait(lambda: False, 2 * TIMEOUT)
+            end = time.monotonic() + 2 * TIMEOUT
+            self.expect("its check fails", lambda: '"critical"' in host.run("curl", "-s", "localhost:8500/v1/health/checks/mq").stdout, 4)
+            self.wait(lambda: False, end - time.monotonic())
             kill(host, "mq", "CONT")
         self.wait(lambda: False, 2 * TIMEOUT)
         closed = before - lasting()
         assert before and not closed, f"of the connections {before}, these were closed: {closed}"
 
     def tag_check_times_out(self) -> None:
-        """The replica stays healthy, but nobody can tell whether it has become the primary."""
+        """The replica stays healthy, but its check no longer shows whether it is the primary."""
         replica = self.primary_and_replica()[1]
         self.step.in_reach = (*SEVERAL, "store")
         with self.fault("role"):

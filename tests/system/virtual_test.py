@@ -38,6 +38,11 @@ HERE = "10.9.0.1"
 WEB = "198.18.0.2"  # The service `consul` comes first.
 REFUSED, UNTOUCHED = errno.ECONNREFUSED, errno.ENETUNREACH
 HELPER_SOCKET = "/run/roster-host.sock"
+PROHIBIT_TCP = """table inet faults {
+    set sources { type inet_service; flags dynamic; timeout 1h; }
+    chain input { type filter hook input priority 0; meta l4proto tcp add @sources { tcp sport } reject with icmpx admin-prohibited; }
+}
+"""
 # Prints the ports or errors that a hundred connections get.
 PROBE = """
 import socket, sys
@@ -312,6 +317,16 @@ class WithOtherFeatures(Case):
         def ports():
             return {client.getpeername()[1] for client in clients.values()}
 
+        def rejected_tests():
+            return subprocess.check_output([*there, "nft", "list set inet faults sources"], text=True).count("expires")
+
+        def have_left():
+            for client in clients.values():
+                with contextlib.suppress(OSError):
+                    client.send(b"?")  # That keeps ARP busy.
+            return 1000 not in ports()
+
+        needs.packages("nftables")
         far, own, there = "10.7.0.2", "10.7.0.1", self.network()
         ip(f"link add near type veth peer name far netns {there[1].partition('=')[2]}\naddress add {own}/24 dev near\nlink set near up")
         self.addCleanup(ip, "link delete near")
@@ -327,11 +342,16 @@ class WithOtherFeatures(Case):
         agent.put("/v1/agent/service/deregister/web-1000")
         counters = [*there, "nstat", "--ignore", "--noupdate", "TcpOutRsts"]
         wait_until("its host has refused a test", lambda: b"TcpOutRsts" in subprocess.check_output(counters), every=0.1)
+        subprocess.run([*there, "nft", "-f", "-"], input=PROHIBIT_TCP, text=True, check=True)
+        wait_until("the tests go on after a round that a firewall has rejected", lambda: rejected_tests() > 2, 30, every=0.1)
         self.assertEqual(ports(), {1000})
 
         ip("address flush dev far", there)
-        wait_until("they have left", lambda: 1000 not in ports())
+        ip("neighbour flush dev near")
+        wait_until("they have left", have_left, 30, every=0.05)
+        self.assertRegex(agent.log(), f"warning .* name=web address={far}")
         for to, client in clients.items():
+            client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)  # Clears the error of an earlier datagram.
             for send in lambda: client.send(b"?"), lambda: client.sendto(b"?", to):
                 with self.assertRaises(ConnectionRefusedError):
                     send(), client.recv(1)
@@ -347,6 +367,23 @@ class WithOtherFeatures(Case):
             client.send(b"?")
             server.sendto(b"!", server.recvfrom(1)[1])
             self.assertEqual(client.recvfrom(1)[1][:2], to)
+
+    def test_status_says_when_udp_sockets_use_more_lost_instances_than_it_tests(self):
+        there = self.network()
+        script = f"link add near type veth peer name far netns {there[1].partition('=')[2]}\naddress add 10.7.0.1/24 dev near\nlink set near up"
+        subprocess.run(["ip", "-batch", "-"], input=script, text=True, check=True)
+        self.addCleanup(subprocess.run, "ip link delete near".split(), check=True)
+        subprocess.run([*there, "ip", "-batch", "-"], input="address add 10.7.0.2/24 dev far\nlink set far up", text=True, check=True)
+        agent = self.start()
+        register(agent, 0, address="10.7.0.2")  # Each socket keeps the port that it asks for.
+        leads_to({80})
+        clients = [self.enterContext(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(300)]
+        for port, client in enumerate(clients, 1000):
+            client.connect((WEB, port))
+
+        agent.put("/v1/agent/service/deregister/web-0")
+
+        self.reports(agent, "UDP sockets use 256 or more instances")
 
     def test_a_udp_socket_gets_a_new_source_address_only_for_an_instance_in_another_network(self):
         other = "10.8.0.1"

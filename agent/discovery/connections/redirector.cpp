@@ -27,6 +27,8 @@ constexpr std::size_t counted_names_max = 1000;  // in the metrics
 // The pauses before the tests of a host at which UDP sockets are stuck. Then the hook looks for them again.
 constexpr std::array stuck_pauses_s{1, 5, 5, 5, 5, 5};
 constexpr std::chrono::seconds stuck_test_timeout{4};  // The kernel sends at least three SYNs.
+// ARP gives up after three seconds. A firewall that rejects causes the same error, but sooner.
+constexpr std::chrono::milliseconds down_after{2500};
 
 std::string read_first_line(const std::filesystem::path& file) {
     std::string line;
@@ -124,7 +126,12 @@ Problems Redirector::problems() const {
              .text =
                  "cannot update virtual addresses: the root helper or the kernel does not answer",
              .next_here = setup_command}};
-    return problem_ ? Problems{*problem_} : Problems();
+    if (problem_) return {*problem_};
+    if (stuck_.size() < stuck_sockets_max) return {};
+    return {{"hook_impaired",
+             "virtual addresses: UDP sockets use " + std::to_string(stuck_sockets_max) +
+                 " or more instances that have left the answers. Some of them get no error if "
+                 "their instance's host goes down"}};
 }
 
 std::optional<std::vector<Destination>>
@@ -174,11 +181,18 @@ Redirector::test_host(coord::Loop::Run run, std::string name, StuckSockets stuck
         timer.expires_after(std::chrono::seconds(pause));
         co_await timer.async_wait(coord::use_tuple);
         if (run.has_ended()) co_return;
-        const auto tried = co_await prober_.test(test);
+        auto tried = co_await prober_.test(test);
         if (run.has_ended()) co_return;
-        // A firewall that rejects with "prohibited" gives the same error as ARP, but at once.
-        if (tried.answer != host::PortAnswer::silent || tried.took < std::chrono::seconds(1))
-            continue;
+        // Datagrams may have started ARP before this test. The next one waits for all of its probes.
+        if (tried.answer == host::PortAnswer::silent && tried.took < down_after)
+            tried = co_await prober_.test(test);
+        if (run.has_ended()) co_return;
+        if (tried.answer != host::PortAnswer::silent || tried.took < down_after) continue;
+        coord::logger("agent.connections")
+            .warn("refusing UDP datagrams, because the last instance's host is silent name={} "
+                  "address={}",
+                  name,
+                  test.to.host);
         silent = stuck.address;
         break;
     }

@@ -76,6 +76,23 @@ TEST_F(RedirectionBookTest, names_a_silent_host_once) {
     EXPECT_EQ(batch.redirections, Written{to(first, 80)});
 }
 
+TEST_F(RedirectionBookTest, forgets_a_silent_host_while_the_hook_is_away) {
+    serve("web", 80);
+    step();
+    book.settle({}, std::nullopt);
+    book.write_again("web", 0x0A00'0002);
+
+    step();
+    step();
+
+    EXPECT_EQ(batch.redirections, (Written{{second}, to(first, 80)}));
+}
+
+// An agent of 0.4.0 takes the rest of the first line for a warning.
+TEST(HookReports, have_stuck_sockets_in_a_second_line) {
+    EXPECT_EQ(encode(HookReport{7, "", {{1, 2, 53}}}), "7 \n1 2 53");
+}
+
 TEST(HookReports, are_read_as_they_were_written) {
     for (const auto& report :
          {HookReport{7}, HookReport{7, "@1 is full", {{1, 2, 53}, {1, 3, 53}}}})
