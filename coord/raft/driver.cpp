@@ -216,7 +216,8 @@ bool Driver::receive(Time now, const Message& message, Effects& effects) {
     // A leader of libraft 0.22.1 sends this once, when we acknowledge any entry, not only its last.
     // Our engine would ignore it while entries are being written, and the transfer would fail.
     const auto* timeout_now = std::get_if<TimeoutNow>(&message.body);
-    if (timeout_now != nullptr && message.term == term() && timeout_now->last_index > persisted_) {
+    if (timeout_now != nullptr && message.peer == leader() && message.term == term() &&
+        timeout_now->last_index > persisted_) {
         timeout_now_ = message;
         return true;
     }
