@@ -2,8 +2,10 @@
 
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
+#include "http/server/consul_view.hpp"
 #include "http/server/cross_origin.hpp"
 #include "http/server/decoded.hpp"
+#include "http/server/kv_view.hpp"
 #include "http/server/learn.hpp"
 #include "http/server/proxy.hpp"
 #include "http/server/read.hpp"
@@ -124,9 +126,8 @@ constexpr std::chrono::milliseconds catch_up_patience{400};
 // The agent is ready when it has the catalog. Keys and sessions may come a moment later.
 bool needs_unread(const Api& api, const Need& need) {
     using enum agent::rights::Resource;
-    if (need.resource == key) return !api.kv.synced();
-    return !api.consul.synced() &&
-           (need.resource == session || need.resource == event || need.resource == query);
+    if (api.kv.synced() && (api.consul.synced() || need.resource == key)) return false;
+    return std::ranges::count(std::array{key, session, event, query}, need.resource) > 0;
 }
 
 bool makes_wait(std::string_view parameter) { return parameter == "index" || parameter == "hash"; }
@@ -187,7 +188,10 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
     }
     if (!request.find_header(agent::following::catch_up_header).empty())
         co_await catch_up(api_, catch_up_patience);
-    if (needs_unread(api_, method.need)) co_await catch_up(api_, agent_patience);
+    if (waits_for_unread_ && needs_unread(api_, method.need)) {
+        const bool has_read = co_await catch_up(api_, agent_patience);
+        if (!has_read && api_.catalog.connected()) waits_for_unread_ = false;
+    }
     auto response = co_await method.handler(api_, request);
     if (has_outlived_rights(api_.gate, request)) {
         std::erase_if(request.target.query, [](const auto& one) { return makes_wait(one.first); });

@@ -86,7 +86,8 @@ private:
     std::unordered_map<std::string_view, std::size_t> places_;  // in the table, by pattern
     std::size_t pattern_bytes_max_ = 0;
     PathRules rules_;
-    std::vector<Classes> counts_;  // one per route; the last is for unknown paths
+    std::vector<Classes> counts_;   // one per route; the last is for unknown paths
+    bool waits_for_unread_ = true;  // until that has failed: the core may never grant them
 };
 
 }  // namespace http

@@ -104,6 +104,10 @@ Response refuse_free(const std::string& name) {
 
 // Ends the owner's session, so that the owner notices.
 coord::Task<Response> end_owner(Api& api, const Request& request, const std::string& key) {
+    if (!api.kv.synced() || !api.consul.synced()) {
+        const bool has_read = co_await catch_up(api, agent_patience);
+        if (!has_read) co_return plain(500, ApiError::no_leader);
+    }
     const auto entry = api.kv.find(key);
     const auto owner = entry ? owner_of(api, *entry) : nullptr;
     if (!owner) co_return refuse_free(request.parameter);
