@@ -34,7 +34,7 @@ mount -t tmpfs -o mode=755 tmpfs /run
 exec "$@"
 """
 GROUPS, PINS = pathlib.Path("/sys/fs/cgroup"), pathlib.Path("/sys/fs/bpf/roster")
-HERE = "10.9.0.1"
+HERE, FAR = "10.9.0.1", "10.7.0.2"
 WEB = "198.18.0.2"  # The service `consul` comes first.
 REFUSED, UNTOUCHED = errno.ECONNREFUSED, errno.ENETUNREACH
 HELPER_SOCKET = "/run/roster-host.sock"
@@ -76,6 +76,15 @@ def register(agent, port, name="web", address=HERE, **more):
 def status(agent):
     command = [*agent.network, BINARY, "status", "--http-addr", f"127.0.0.1:{agent.http_port}"]
     return " ".join(subprocess.run(command, capture_output=True, text=True).stdout.split())
+
+
+def ip(commands, inside=()):
+    subprocess.run([*inside, "ip", "-batch", "-"], input=commands, text=True, check=True)
+
+
+def rejected_tests(inside):
+    """Counts the connections that PROHIBIT_TCP has rejected."""
+    return subprocess.check_output([*inside, "nft", "list set inet faults sources"], text=True).count("expires")
 
 
 def in_group(name):
@@ -130,6 +139,14 @@ class Case(unittest.TestCase):
         self.addCleanup(holder.kill)
         holder.stdout.readline()
         return ["nsenter", f"--target={holder.pid}", "--net"]
+
+    def neighbour(self):
+        """Returns the command that enters a new host with the address FAR."""
+        there = self.network()
+        ip(f"link add near type veth peer name far netns {there[1].partition('=')[2]}\naddress add 10.7.0.1/24 dev near\nlink set near up")
+        self.addCleanup(ip, "link delete near")
+        ip(f"address add {FAR}/24 dev far\nlink set far up", there)
+        return there
 
     def reports(self, agent, words):
         wait_until(f"status has {words!r}", lambda: words in status(agent), every=0.2)
@@ -311,14 +328,8 @@ class WithOtherFeatures(Case):
         self.assertEqual(direct.getpeername(), (HERE, 1000))
 
     def test_a_udp_socket_stays_with_its_last_instance_until_that_host_is_down(self):
-        def ip(commands, inside=()):
-            subprocess.run([*inside, "ip", "-batch", "-"], input=commands, text=True, check=True)
-
         def ports():
             return {client.getpeername()[1] for client in clients.values()}
-
-        def rejected_tests():
-            return subprocess.check_output([*there, "nft", "list set inet faults sources"], text=True).count("expires")
 
         def have_left():
             for client in clients.values():
@@ -326,13 +337,9 @@ class WithOtherFeatures(Case):
                     client.send(b"?")  # That keeps ARP busy.
             return 1000 not in ports()
 
-        needs.packages("nftables")
-        far, own, there = "10.7.0.2", "10.7.0.1", self.network()
-        ip(f"link add near type veth peer name far netns {there[1].partition('=')[2]}\naddress add {own}/24 dev near\nlink set near up")
-        self.addCleanup(ip, "link delete near")
-        ip(f"address add {far}/24 dev far\nlink set far up", there)
+        there = self.neighbour()
         agent = self.start()
-        register(agent, 1000, address=far)
+        register(agent, 1000, address=FAR)
         leads_to({1000})
         clients = {to: self.enterContext(socket.socket(family, socket.SOCK_DGRAM))
                    for to, family in (((WEB, 53), socket.AF_INET), ((f"::ffff:{WEB}", 53), socket.AF_INET6))}
@@ -342,14 +349,14 @@ class WithOtherFeatures(Case):
         agent.put("/v1/agent/service/deregister/web-1000")
         counters = [*there, "nstat", "--ignore", "--noupdate", "TcpOutRsts"]
         wait_until("its host has refused a test", lambda: b"TcpOutRsts" in subprocess.check_output(counters), every=0.1)
-        subprocess.run([*there, "nft", "-f", "-"], input=PROHIBIT_TCP, text=True, check=True)
-        wait_until("the tests go on after a round that a firewall has rejected", lambda: rejected_tests() > 2, 30, every=0.1)
+        first = subprocess.check_output(counters)
+        wait_until("the tests go on", lambda: subprocess.check_output(counters) != first, every=0.1)
         self.assertEqual(ports(), {1000})
 
         ip("address flush dev far", there)
         ip("neighbour flush dev near")
         wait_until("they have left", have_left, 30, every=0.05)
-        self.assertRegex(agent.log(), f"warning .* name=web address={far}")
+        self.assertRegex(agent.log(), f"warning .* name=web address={FAR}")
         for to, client in clients.items():
             client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)  # Clears the error of an earlier datagram.
             for send in lambda: client.send(b"?"), lambda: client.sendto(b"?", to):
@@ -368,14 +375,12 @@ class WithOtherFeatures(Case):
             server.sendto(b"!", server.recvfrom(1)[1])
             self.assertEqual(client.recvfrom(1)[1][:2], to)
 
-    def test_status_says_when_udp_sockets_use_more_lost_instances_than_it_tests(self):
-        there = self.network()
-        script = f"link add near type veth peer name far netns {there[1].partition('=')[2]}\naddress add 10.7.0.1/24 dev near\nlink set near up"
-        subprocess.run(["ip", "-batch", "-"], input=script, text=True, check=True)
-        self.addCleanup(subprocess.run, "ip link delete near".split(), check=True)
-        subprocess.run([*there, "ip", "-batch", "-"], input="address add 10.7.0.2/24 dev far\nlink set far up", text=True, check=True)
+    def test_a_firewall_is_not_taken_for_a_dead_host_however_many_udp_sockets_wait(self):
+        needs.packages("nftables")
+        there = self.neighbour()
+        subprocess.run([*there, "nft", "-f", "-"], input=PROHIBIT_TCP, text=True, check=True)
         agent = self.start()
-        register(agent, 0, address="10.7.0.2")  # Each socket keeps the port that it asks for.
+        register(agent, 0, address=FAR)  # Each socket keeps the port that it asks for.
         leads_to({80})
         clients = [self.enterContext(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(300)]
         for port, client in enumerate(clients, 1000):
@@ -384,6 +389,9 @@ class WithOtherFeatures(Case):
         agent.put("/v1/agent/service/deregister/web-0")
 
         self.reports(agent, "UDP sockets use 256 or more instances")
+        wait_until("a second round of tests has begun", lambda: rejected_tests(there) > 2, 30, every=0.1)
+        self.assertLessEqual(rejected_tests(there), 6)
+        self.assertEqual([client.getpeername()[1] for client in clients], list(range(1000, 1300)))
 
     def test_a_udp_socket_gets_a_new_source_address_only_for_an_instance_in_another_network(self):
         other = "10.8.0.1"

@@ -26,7 +26,8 @@ constexpr std::chrono::milliseconds rest_max{250};
 constexpr std::size_t counted_names_max = 1000;  // in the metrics
 // The pauses before the tests of a host at which UDP sockets are stuck. Then the hook looks for them again.
 constexpr std::array stuck_pauses_s{1, 5, 5, 5, 5, 5};
-constexpr std::chrono::seconds stuck_test_timeout{4};  // The kernel sends at least three SYNs.
+constexpr std::chrono::seconds stuck_test_timeout{4};     // The kernel sends at least three SYNs.
+constexpr std::chrono::seconds too_many_stuck_lasts{60};  // longer than all tests of a host
 // ARP gives up after three seconds. A firewall that rejects causes the same error, but sooner.
 constexpr std::chrono::milliseconds down_after{2500};
 
@@ -127,7 +128,7 @@ Problems Redirector::problems() const {
                  "cannot update virtual addresses: the root helper or the kernel does not answer",
              .next_here = setup_command}};
     if (problem_) return {*problem_};
-    if (stuck_.size() < stuck_sockets_max) return {};
+    if (std::chrono::steady_clock::now() >= too_many_stuck_until_) return {};
     return {{"hook_impaired",
              "virtual addresses: UDP sockets use " + std::to_string(stuck_sockets_max) +
                  " or more instances that have left the answers. Some of them get no error if "
@@ -161,18 +162,30 @@ coord::Task<coord::Parsed<HookReport>> Redirector::send(const RedirectionBook::B
 void Redirector::watch_stuck(const coord::Loop::Run& run,
                              const RedirectionBook::Batch& batch,
                              const std::set<StuckSockets>& all) {
+    std::set<net::Ipv4> written;
+    for (const auto& each : batch.redirections) written.insert(each.address);
+    bool has_too_many = all.size() >= stuck_sockets_max;
     for (const auto& [name, address] : batch.names) {
-        if (!address) continue;
+        if (!address || !written.contains(*address)) continue;
+        for (auto& [host, names] : stuck_) names.erase(name);
         for (auto one = all.lower_bound({*address}); one != all.end() && one->asked == *address;
-             ++one)
-            if (stuck_.size() < stuck_sockets_max && stuck_.insert(*one).second)
-                coord::spawn(io_, "test a host", test_host(run, name, *one));
+             ++one) {
+            const bool is_new = !stuck_.contains(one->address);
+            if (is_new && stuck_.size() >= stuck_sockets_max) {
+                has_too_many = true;
+                continue;
+            }
+            stuck_[one->address].insert(name);
+            if (is_new) coord::spawn(io_, "test a host", test_host(run, *one));
+        }
     }
+    if (has_too_many)
+        too_many_stuck_until_ = std::chrono::steady_clock::now() + too_many_stuck_lasts;
 }
 
-// Also an instance with only UDP has a kernel that refuses the test.
-coord::Task<void>
-Redirector::test_host(coord::Loop::Run run, std::string name, StuckSockets stuck) {
+// Also an instance with only UDP has a kernel that refuses the test. A host gets one test for all its
+// instances, because a firewall sends only one rejection a second.
+coord::Task<void> Redirector::test_host(coord::Loop::Run run, StuckSockets stuck) {
     if (run.has_ended()) co_return;
     const host::PortTest test{{net::format_ipv4(stuck.address), stuck.port}, stuck_test_timeout};
     boost::asio::steady_timer timer(io_);
@@ -181,6 +194,7 @@ Redirector::test_host(coord::Loop::Run run, std::string name, StuckSockets stuck
         timer.expires_after(std::chrono::seconds(pause));
         co_await timer.async_wait(coord::use_tuple);
         if (run.has_ended()) co_return;
+        if (stuck_.at(stuck.address).empty()) break;
         auto tried = co_await prober_.test(test);
         if (run.has_ended()) co_return;
         // Datagrams may have started ARP before this test. The next one waits for all of its probes.
@@ -188,16 +202,19 @@ Redirector::test_host(coord::Loop::Run run, std::string name, StuckSockets stuck
             tried = co_await prober_.test(test);
         if (run.has_ended()) co_return;
         if (tried.answer != host::PortAnswer::silent || tried.took < down_after) continue;
-        coord::logger("agent.connections")
-            .warn("refusing UDP datagrams, because the last instance's host is silent name={} "
-                  "address={}",
-                  name,
-                  test.to.host);
         silent = stuck.address;
         break;
     }
-    stuck_.erase(stuck);
-    book_.write_again(name, silent);
+    const auto tested = stuck_.extract(stuck.address);
+    for (const auto& name : tested.mapped()) {
+        if (silent)
+            coord::logger("agent.connections")
+                .warn("refusing UDP datagrams, because the last instance's host is silent name={} "
+                      "address={}",
+                      name,
+                      test.to.host);
+        book_.write_again(name, silent);
+    }
     wake();
 }
 

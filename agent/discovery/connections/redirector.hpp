@@ -68,7 +68,7 @@ private:
     void watch_stuck(const coord::Loop::Run& run,
                      const RedirectionBook::Batch& batch,
                      const std::set<StuckSockets>& all);
-    coord::Task<void> test_host(coord::Loop::Run run, std::string name, StuckSockets stuck);
+    coord::Task<void> test_host(coord::Loop::Run run, StuckSockets stuck);
     void wake();
     [[nodiscard]] bool is_overdue() const;  // the request that waits
     void count_targets(const RedirectionBook::Batch& batch);
@@ -80,10 +80,12 @@ private:
     host::Prober& prober_;
     Closer& closer_;
     const DutySettings settings_;
-    const std::string this_boot_;   // the line of the mark: no hook outlasts a reboot
-    RedirectionBook book_;          // It has no services with `virtual = false`.
-    UnwantedPeers untagged_;        // They are closed when the hook leads elsewhere.
-    std::set<StuckSockets> stuck_;  // Their hosts are being tested.
+    const std::string this_boot_;  // the line of the mark: no hook outlasts a reboot
+    RedirectionBook book_;         // It has no services with `virtual = false`.
+    UnwantedPeers untagged_;       // They are closed when the hook leads elsewhere.
+    // The hosts that are being tested, with the names whose UDP sockets are stuck there.
+    std::map<net::Ipv4, std::set<std::string>> stuck_;
+    std::chrono::steady_clock::time_point too_many_stuck_until_;
     mutable std::mutex of_counts_;
     std::map<std::string, std::size_t> target_counts_;  // by name
     Subscriber subscriber_;
