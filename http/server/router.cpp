@@ -123,7 +123,7 @@ bool may_have_secrets(const Route& route, const Need& need) {
 // state must do.
 constexpr std::chrono::milliseconds catch_up_patience{400};
 
-// The agent is ready when it has the catalog. Keys and sessions may come a moment later.
+// The agent is ready when it has a catalog, if only the saved one. Keys and sessions may come a moment later.
 bool needs_unread(const Api& api, const Need& need) {
     using enum agent::rights::Resource;
     if (api.kv.synced() && (api.consul.synced() || need.resource == key)) return false;
@@ -189,6 +189,7 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
     if (!request.find_header(agent::following::catch_up_header).empty())
         co_await catch_up(api_, catch_up_patience);
     if (waits_for_unread_ && needs_unread(api_, method.need)) {
+        co_await api_.catalog.await_connection();
         const bool has_read = co_await catch_up(api_, agent_patience);
         if (!has_read && api_.catalog.connected()) waits_for_unread_ = false;
     }

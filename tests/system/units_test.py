@@ -324,6 +324,15 @@ class Units(InstalledAgent):
         self.systemctl("start", "web")
         wait_until("it serves", lambda: self.get("/v1/health/service/web?passing"))
 
+    def test_a_key_can_be_read_as_soon_as_systemd_has_restarted_the_agent(self):
+        self.systemctl("start", "roster")
+        self.host.run(ROSTER, "ready", "--synced", "--wait", "60s")
+        self.host.run(ROSTER, "kv", "put", "color", "blue")
+
+        for _ in range(3):
+            read = self.host.run("sh", "-ec", f"systemctl restart roster; {ROSTER} kv get color")
+            self.assertEqual(read.stdout.strip(), "blue")
+
     def test_clients_leave_before_a_unit_stops(self):
         """The unit's ExecStop= writes down the answer that clients would still get."""
         ask = "dig +short @127.0.0.1 -p 8600 web.service.roster.internal"

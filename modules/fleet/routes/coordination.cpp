@@ -4,6 +4,7 @@
 #include "http/consul/deed.hpp"
 #include "http/server/api.hpp"
 #include "http/server/blocking_query.hpp"
+#include "http/server/catalog_view.hpp"
 #include "http/server/consul_view.hpp"
 #include "http/server/gate.hpp"
 #include "http/server/json.hpp"
@@ -105,6 +106,7 @@ Response refuse_free(const std::string& name) {
 // Ends the owner's session, so that the owner notices.
 coord::Task<Response> end_owner(Api& api, const Request& request, const std::string& key) {
     if (!api.kv.synced() || !api.consul.synced()) {
+        co_await api.catalog.await_connection();
         const bool has_read = co_await catch_up(api, agent_patience);
         if (!has_read) co_return plain(500, ApiError::no_leader);
     }
