@@ -296,7 +296,10 @@ int run_for_unit(const Console& console, const DrainOptions& options, Run run) {
     }
     if (code || options.stopping) return code.value_or(exit_ok);  // It may have no service left.
     return complain(
-        console, options.command, {exit_not_found, unit + " has no service on this host"});
+        console,
+        options.command,
+        {exit_not_found,
+         unit + " has no service on this host. If it is stopped, give the service's id"});
 }
 
 // A script's variable that is not set must not drain this site instead of another.
