@@ -40,7 +40,6 @@ RedirectionBook::explain(const catalog::ServiceView& service) const {
 void RedirectionBook::change_all() {
     for (auto& [service, entry] : entries_) {
         entry.written.reset();
-        entry.silent.clear();  // It may have waited for the hook for long.
         changed_.insert(service);
     }
 }
@@ -137,7 +136,11 @@ std::optional<VirtualNames> RedirectionBook::settle(const Batch& batch,
     if (!is_written) {
         map_ = map.value_or(0);
         has_leftovers_ = true;
-        if (is_attached) change_all();
+        if (is_attached) {
+            change_all();
+            // These hosts were tested while the hook was away, perhaps long ago.
+            for (auto& [name, entry] : entries_) entry.silent.clear();
+        }
         // A change of address that was not written must not be forgotten.
         for (const auto& [service, address] : batch.names) changed_.insert(service);
     }

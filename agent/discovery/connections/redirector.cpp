@@ -209,7 +209,7 @@ coord::Task<void> Redirector::test_host(coord::Loop::Run run, StuckSockets stuck
     for (const auto& name : tested.mapped()) {
         if (silent)
             coord::logger("agent.connections")
-                .warn("refusing UDP datagrams, because the last instance's host is silent name={} "
+                .warn("the host of the last instance of UDP sockets is silent name={} "
                       "address={}",
                       name,
                       test.to.host);

@@ -76,6 +76,18 @@ TEST_F(RedirectionBookTest, names_a_silent_host_once) {
     EXPECT_EQ(batch.redirections, Written{to(first, 80)});
 }
 
+TEST_F(RedirectionBookTest, names_a_silent_host_also_when_it_writes_everything) {
+    serve("web", 80);
+    step();
+    now += leftovers_stay;
+
+    book.write_again("web", 0x0A00'0002);
+    step();
+
+    ASSERT_EQ(batch.how, Writing::everything);
+    EXPECT_EQ(batch.redirections.back().silent.size(), 1U);
+}
+
 TEST_F(RedirectionBookTest, forgets_a_silent_host_while_the_hook_is_away) {
     serve("web", 80);
     step();
