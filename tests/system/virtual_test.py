@@ -346,6 +346,7 @@ class WithOtherFeatures(Case):
         for to, client in clients.items():
             client.connect(to), client.settimeout(10 * PATIENCE)
 
+        register(agent, 1000, "other", FAR)  # It stays in the answers, and the agent's tests fail at its port.
         agent.put("/v1/agent/service/deregister/web-1000")
         counters = [*there, "nstat", "--ignore", "--noupdate", "TcpOutRsts"]
         wait_until("its host has refused a test", lambda: b"TcpOutRsts" in subprocess.check_output(counters), every=0.1)
@@ -357,6 +358,7 @@ class WithOtherFeatures(Case):
         ip("neighbour flush dev near")
         wait_until("they have left", have_left, 30, every=0.05)
         self.assertRegex(agent.log(), f"warning .* name=web address={FAR}")
+        self.assertIn("\nroster_unreachable_instances 0\n", agent.get("/metrics").body.decode())
         for to, client in clients.items():
             client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)  # Clears the error of an earlier datagram.
             for send in lambda: client.send(b"?"), lambda: client.sendto(b"?", to):

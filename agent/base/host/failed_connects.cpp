@@ -2,6 +2,7 @@
 #include "agent/base/host/failed_connects.hpp"
 
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <cstdint>
@@ -26,15 +27,18 @@ struct ClosedSocket {
 };
 
 // Drops the reports of sockets whose tcp_info has tcpi_bytes_acked or tcpi_bytes_received. The
-// acknowledged SYN counts as a byte.
+// acknowledged SYN counts as a byte. Also drops tests, by their tcpi_max_pacing_rate.
 bool keep_only_failures(int socket) {
     constexpr std::uint32_t counts_at = sizeof(::nlattr) + 120;
+    constexpr std::uint32_t rate_at = counts_at - (std::endian::native == std::endian::big ? 4 : 8);
     constexpr auto find_attribute = static_cast<std::uint32_t>(SKF_AD_OFF + SKF_AD_NLATTR);
-    std::array<::sock_filter, 14> code{{
+    std::array<::sock_filter, 16> code{{
         {BPF_LD | BPF_IMM, 0, 0, sizeof(ClosedSocket)},
         {BPF_LDX | BPF_IMM, 0, 0, INET_DIAG_INFO},
         {BPF_LD | BPF_ABS, 0, 0, find_attribute},
         {BPF_MISC | BPF_TAX, 0, 0, 0},
+        {BPF_LD | BPF_IND, 0, 0, rate_at},
+        {BPF_JMP | BPF_JEQ, 9, 0, test_pacing_rate},
         {BPF_LD | BPF_IND, 0, 0, counts_at},
         {BPF_JMP | BPF_JEQ, 0, 7, 0},
         {BPF_LD | BPF_IND, 0, 0, counts_at + 4},

@@ -5,7 +5,8 @@
 // Read by: SilenceWatch.
 // Thread:  one at a time. It does not wait.
 // Holds:   the kernel reports every socket while somebody listens. So it listens only for a minute
-//          after the kernel has counted a failure, and it misses that first one.
+//          after the kernel has counted a failure, and it misses that first one. It leaves out the
+//          test connections of agents.
 // Source:  net/core/sock_diag.c, inet_diag_handler_get_info() and tcp_disconnect() of Linux.
 
 #include "agent/base/host/interface.hpp"

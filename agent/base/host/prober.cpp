@@ -1,5 +1,6 @@
 #include "agent/base/host/prober.hpp"
 
+#include "agent/base/host/sockets.hpp"
 #include "agent/base/net/connect.hpp"
 #include "agent/base/net/within.hpp"
 #include "coord/base/async.hpp"
@@ -42,7 +43,7 @@ PortAnswer judge_failure(std::errc code) {
 
 // These coroutines own their socket, because the resolver may take longer than the caller waits.
 coord::Task<PortAnswer> connect_to_port(TestSocket socket, PortTest test) {
-    const auto tried = co_await net::connect(*socket, test.to, test.reach);
+    const auto tried = co_await net::connect(*socket, test.to, test.reach, mark_as_test);
     co_return tried.failed() ? judge_failure(tried.code()) : PortAnswer::open;
 }
 
@@ -65,6 +66,7 @@ coord::Task<PortAnswer> knock_at_port(TestSocket socket, PortTest test) {
     ::pollfd answer{.fd = socket->native_handle(), .events = POLLOUT, .revents = 0};
     int error = 0;
     ::socklen_t size = sizeof error;
+    mark_as_test(answer.fd);
     ::setsockopt(answer.fd, IPPROTO_TCP, TCP_QUICKACK, &error, size);
     if (::connect(answer.fd, to.data(), static_cast<::socklen_t>(to.size())) != 0 &&
         errno != EINPROGRESS)

@@ -224,6 +224,7 @@ using TcpInfoWords = std::array<std::uint64_t, 17>;
 
 void take_times(const TcpInfoWords& words, TcpConnection& connection) {
     const auto state = begin_of(words);
+    if (words[14] == test_pacing_rate) connection.retransmits = false;  // tcpi_max_pacing_rate
     if (state.tcpi_state == TCP_SYN_SENT) return;
     const bool has_carried_data = words[15] > 1 || words[16] > 0;  // The SYN counts as a byte.
     connection.has_stalled = has_carried_data && state.tcpi_retransmits != 0;
@@ -302,6 +303,11 @@ coord::Result<void> close_connections(ConnectionCounts& counts) {
     const auto listed = list(counts, true);
     if (!listed) return listed.error();
     return destroy_all(*listed);
+}
+
+void mark_as_test(int socket) {
+    ::setsockopt(
+        socket, SOL_SOCKET, SO_MAX_PACING_RATE, &test_pacing_rate, sizeof test_pacing_rate);
 }
 
 coord::Result<void> visit_connections(const std::function<void(const TcpConnection&)>& visit) {

@@ -35,13 +35,18 @@ coord::Result<void> count_connections(ConnectionCounts& counts);
 // The same, and closes them: both ends get an error.
 coord::Result<void> close_connections(ConnectionCounts& counts);
 
+// The failure of an agent's test connection says nothing about programs: the instance may have only UDP.
+// Such a socket has this limit of its rate, because the kernel reports no other option of a closed one.
+inline constexpr std::uint32_t test_pacing_rate = 0x5252'5252;  // the same in both byte orders
+void mark_as_test(int socket);
+
 // A TCP socket that connects, or that may still send or receive.
 struct TcpConnection {
     Endpoint peer = {};
     std::uint64_t inode = 0;  // 0: its program has closed it
     std::uint32_t user = 0;
     std::uint64_t control_group = 0;  // 0: the kernel does not say
-    bool retransmits = false;         // or waits for the answer to a probe
+    bool retransmits = false;         // or waits for the answer to a probe; never a test
     bool has_stalled = false;  // it retransmits data, and the peer has once taken or sent some
     bool has_unread_data = false;
     // When its last segment came, if only an acknowledgment.

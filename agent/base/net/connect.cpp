@@ -102,7 +102,8 @@ coord::Task<coord::Parsed<std::vector<std::string>>> resolve_host(asio::io_conte
     co_return found;
 }
 
-coord::Task<coord::Fallible> connect(tcp::socket& socket, HostPort to, Reach reach) {
+coord::Task<coord::Fallible>
+connect(tcp::socket& socket, HostPort to, Reach reach, void (*prepare)(int)) {
     const auto resolved = co_await resolve(socket.get_executor(), to);
     if (!resolved.error.empty()) co_return coord::failure(resolved.error);
     auto last = coord::failure("it has no address");
@@ -114,6 +115,7 @@ coord::Task<coord::Fallible> connect(tcp::socket& socket, HostPort to, Reach rea
         }
         boost::system::error_code failed;
         reopen(socket, endpoint.protocol(), reach, failed);
+        if (!failed && prepare != nullptr) prepare(socket.native_handle());
         if (!failed) std::tie(failed) = co_await socket.async_connect(endpoint, coord::use_tuple);
         if (!failed) co_return coord::Fallible();
         const bool is_errno = failed.category() == boost::system::system_category();

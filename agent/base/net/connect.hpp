@@ -44,8 +44,10 @@ std::string plain_address(const boost::asio::ip::address& address);
 coord::Task<coord::Parsed<std::vector<std::string>>> resolve_host(boost::asio::io_context& io,
                                                                   std::string host);
 
-// Closing the socket ends the attempt.
-coord::Task<coord::Fallible>
-connect(boost::asio::ip::tcp::socket& socket, HostPort to, Reach reach = Reach::all);
+// Closing the socket ends the attempt. `prepare` gets the descriptor before each attempt.
+coord::Task<coord::Fallible> connect(boost::asio::ip::tcp::socket& socket,
+                                     HostPort to,
+                                     Reach reach = Reach::all,
+                                     void (*prepare)(int) = nullptr);
 
 }  // namespace agent::net

@@ -42,7 +42,7 @@ void Silence::publish(const catalog::Publication& publication, Time now) {
     }
 }
 
-// The agent's own test connections fail, too. So an endpoint that is being followed stays as it is.
+// An endpoint that is being tested stays as it is.
 std::vector<Silence::Test>
 Silence::suspect(const std::set<host::Endpoint>& failed, bool is_guess, Time now) {
     std::vector<Test> tests;
@@ -153,6 +153,7 @@ Silence::begin_test(const host::Endpoint& to, Suspect& suspect, const Peer& peer
     ++tests_;
     suspect.phase = Phase::testing;
     suspect.tested = now;
+    suspect.was_gone = !answered_.contains(to);
     suspect.has_just_gone = suspect.has_failed = false;
     return {to, std::min(timeout * factor, timeout_max)};
 }
@@ -209,7 +210,7 @@ void Silence::pause(const host::Endpoint& to, Suspect& suspect, Time now) const 
 }
 
 void Silence::leave_out(const host::Endpoint& to, Suspect& suspect, bool refuses, Time now) {
-    if (!answered_.contains(to)) return;
+    if (suspect.was_gone || !answered_.contains(to)) return;
     const bool is_new = unreachable_.insert(to).second;
     if (is_new) {
         suspect.unreachable_since = now;

@@ -116,6 +116,7 @@ private:
         unsigned survivals = 0;      // tests in a row that have not timed out
         bool has_just_gone = false;  // from the answers, and was not tested since
         bool has_failed = false;     // for a program, and was not tested since
+        bool was_gone = false;       // when its last test began; then that test leaves nothing out
         bool is_guess = false;
         bool refuses = false;  // these three: only while it is unreachable
         Time unreachable_since = {};

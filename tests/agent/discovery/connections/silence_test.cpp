@@ -239,6 +239,18 @@ TEST_F(SilenceTest, tests_once_for_containers_whose_sockets_it_cannot_see) {
     EXPECT_EQ(tested, 0U);
 }
 
+// It may have only UDP, and would then never accept a test.
+TEST_F(SilenceTest, keeps_an_instance_that_returns_during_a_test) {
+    has_containers = true;
+    serve({8});
+    ASSERT_EQ(look().tests.size(), 1U);
+
+    serve({7, 8});
+    silence.report(on(7), Outcome::refused, 1ms, now);
+
+    EXPECT_EQ(silence.unreachable(), Endpoints{});
+}
+
 TEST_F(SilenceTest, only_leaves_out_without_close_dead) {
     silence = Silence({.close_dead = false});
     serve({7, 8, 9});
