@@ -75,6 +75,9 @@ json::object encode_locked(const Api& api,
               {"Clients", api.queries.waiting_for(kv_key(entry.key))}}}};
 }
 
+// Until then, a lock that is a key would look free.
+bool has_read_locks(const Api& api) { return api.kv.synced() && api.consul.synced(); }
+
 void add_locked_keys(const Api& api, const Request& request, json::array& out) {
     for (auto at = api.kv.lower_bound(""); at != api.kv.end(); ++at) {
         const auto& [key, entry] = *at;
@@ -92,6 +95,7 @@ Response read_locked(Api& api, const Request& request, const std::string& key) {
                 who, agent::rights::Resource::key, key, agent::rights::Access::read))
             return reject(*refused);
     }
+    if (!has_read_locks(api)) return plain(500, ApiError::no_leader);
     const auto entry = api.kv.find(key);
     const auto session = entry ? owner_of(api, *entry) : nullptr;
     return reply(request,
@@ -105,7 +109,7 @@ Response refuse_free(const std::string& name) {
 
 // Ends the owner's session, so that the owner notices.
 coord::Task<Response> end_owner(Api& api, const Request& request, const std::string& key) {
-    if (!api.kv.synced() || !api.consul.synced()) {
+    if (!has_read_locks(api)) {
         co_await api.catalog.await_connection();
         const bool has_read = co_await catch_up(api, agent_patience);
         if (!has_read) co_return plain(500, ApiError::no_leader);
@@ -153,6 +157,7 @@ coord::Task<Response> coordinate(Api& api,
 coord::Task<Response> get_locks(Api& api, const Request& request) {
     using Locks = std::vector<agent::coordination::HeldLock>;
     const auto encode = [&api](const Request& asked, const Locks& locks) {
+        if (!has_read_locks(api)) return plain(500, ApiError::no_leader);
         json::array out;
         for (const auto& lock : locks) out.emplace_back(encode_lock(lock));
         add_locked_keys(api, asked, out);
