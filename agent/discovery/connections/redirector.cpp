@@ -162,6 +162,7 @@ coord::Task<coord::Parsed<HookReport>> Redirector::send(const RedirectionBook::B
 void Redirector::watch_stuck(const coord::Loop::Run& run,
                              const RedirectionBook::Batch& batch,
                              const std::set<StuckSockets>& all) {
+    if (batch.how == Writing::missing) return;  // The hook has not looked at sockets.
     std::set<net::Ipv4> written;
     for (const auto& each : batch.redirections) written.insert(each.address);
     bool has_too_many = all.size() >= stuck_sockets_max;

@@ -187,7 +187,8 @@ void Silence::report(const host::Endpoint& to,
 // Its test has timed out.
 void Silence::conclude(const host::Endpoint& to, Suspect& suspect, const Look& look, Steps& steps) {
     const auto peer = peer_in(look, to);
-    const bool is_dead = peer.heard < suspect.tested;
+    const bool has_returned = suspect.was_gone && answered_.contains(to);
+    const bool is_dead = peer.heard < suspect.tested && !has_returned;
     if (is_dead && steps.to_close.size() == dead_endpoints_max) return;
     pause(to, suspect, look.at);
     suspect.deaths = is_dead ? suspect.deaths + 1 : 0;

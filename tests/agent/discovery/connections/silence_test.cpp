@@ -251,6 +251,17 @@ TEST_F(SilenceTest, keeps_an_instance_that_returns_during_a_test) {
     EXPECT_EQ(silence.unreachable(), Endpoints{});
 }
 
+TEST_F(SilenceTest, closes_nothing_of_an_instance_that_returns_during_a_test) {
+    peers[on(7)] = idle;
+    serve({8});
+    ASSERT_EQ(look().tests.size(), 1U);
+
+    serve({7, 8});
+    silence.report(on(7), Outcome::timed_out, 1ms, now);
+
+    EXPECT_TRUE(look().to_close.empty());
+}
+
 TEST_F(SilenceTest, only_leaves_out_without_close_dead) {
     silence = Silence({.close_dead = false});
     serve({7, 8, 9});
