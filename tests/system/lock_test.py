@@ -4,6 +4,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -12,7 +13,7 @@ import unittest
 
 import cases
 import needs
-from roster import BINARY, Agent, absent_if_asked, wait_until
+from roster import BINARY, Agent, absent_if_asked, free_port, wait_until
 
 
 NOBODY = 65534
@@ -233,6 +234,16 @@ class Lock(WithAgent):
 
 
 @needs.root
+class WithoutTheCore(unittest.TestCase):
+    def test_an_agent_that_has_not_read_the_keys_calls_no_lock_free(self):
+        agent = Agent(connect=f"127.0.0.1:{free_port()}").start(wait=False)
+        self.addCleanup(agent.stop)
+        agent.http_port = int(wait_until("it listens", lambda: re.search(r"\[http.server\] listening .* port=(\d+)", agent.log()))[1])
+
+        for method in "GET", "DELETE":
+            self.assertEqual(agent.request(method, "/v1/roster/locks/%2Froster%2Fkv%2Fbackup").status, 500, method)
+
+
 class RightsBelowALock(WithAgent):
     """Programs that the user cannot kill: they must not run beside the next owner."""
 
