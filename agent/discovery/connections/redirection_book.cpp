@@ -136,11 +136,9 @@ std::optional<VirtualNames> RedirectionBook::settle(const Batch& batch,
     if (!is_written) {
         map_ = map.value_or(0);
         has_leftovers_ = true;
-        if (is_attached) {
-            change_all();
-            // These hosts were tested while the hook was away, perhaps long ago.
-            for (auto& [name, entry] : entries_) entry.silent.clear();
-        }
+        if (is_attached) change_all();
+        // The hook may be away for long, so these hosts must be tested again.
+        for (auto& [name, entry] : entries_) entry.silent.clear();
         // A change of address that was not written must not be forgotten.
         for (const auto& [service, address] : batch.names) changed_.insert(service);
     }
