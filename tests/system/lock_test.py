@@ -233,7 +233,6 @@ class Lock(WithAgent):
         self.assertEqual(self.run_lock("--http-addr", "127.0.0.1:1", self.name, "--", "true")[0], 69)
 
 
-@needs.root
 class WithoutTheCore(unittest.TestCase):
     def test_an_agent_that_has_not_read_the_keys_calls_no_lock_free(self):
         agent = Agent(connect=f"127.0.0.1:{free_port()}").start(wait=False)
@@ -244,6 +243,7 @@ class WithoutTheCore(unittest.TestCase):
             self.assertEqual(agent.request(method, "/v1/roster/locks/%2Froster%2Fkv%2Fbackup").status, 500, method)
 
 
+@needs.root
 class RightsBelowALock(WithAgent):
     """Programs that the user cannot kill: they must not run beside the next owner."""
 
