@@ -408,6 +408,8 @@ EphemeralRoom Client::ephemeral_room(std::size_t percent) const {
     return {session_->request_bytes_max() * percent / 100,
             sizeof(std::int32_t) + session_->chroot().size()};
 }
+bool Client::is_dialled() const { return session_->is_dialled(); }
+EntryScreen* Client::screen() const { return session_->screen(); }
 Zxid Client::last_zxid() const { return session_->last_zxid(); }
 boost::asio::io_context& Client::io() const { return session_->io(); }
 std::vector<Metric> Client::metrics() const { return session_->metrics(); }

@@ -115,6 +115,8 @@ public:
     bool move_to(std::string_view server);
     // The name or address of the server that it is connected to, without the port; empty: none.
     [[nodiscard]] std::string server() const;
+    // Whether the last connection came from ClientOptions::dial.
+    [[nodiscard]] bool is_dialled() const;
     // Reloads our certificate and the trusted authorities, if there are any.
     void reload_tls();
     // Connects to another server, if there is one, if this one has been silent for this time. After
@@ -160,6 +162,7 @@ public:
     // `on_event`.
     [[nodiscard]] Zxid last_zxid() const;
     [[nodiscard]] Claim& claim() { return claim_; }
+    [[nodiscard]] EntryScreen* screen() const;  // may be null
     [[nodiscard]] boost::asio::io_context& io() const;
     // May be called from any thread.
     [[nodiscard]] std::vector<Metric> metrics() const;

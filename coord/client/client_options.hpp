@@ -19,6 +19,8 @@
 
 namespace coord {
 
+class EntryScreen;
+
 struct SessionIdentity {
     SessionId id{};
     Password password{};
@@ -32,7 +34,8 @@ struct ClientTls {
 
 struct ClientOptions {
     std::string connect;  // "zk1:2181,zk2:2181/chroot", as ZooKeeper's connection string
-    // Replaces `connect`: returns the descriptor of a connected stream socket, or -1.
+    // Stands for the first server of `connect`, without TLS: returns the descriptor of a connected
+    // stream socket, or -1.
     std::function<int()> dial = {};
     // Connects the socket to this server in another way than directly. Returns whether it has.
     std::function<Task<bool>(boost::asio::ip::tcp::socket&, const EnsembleHost&)> connect_through =
@@ -44,7 +47,8 @@ struct ClientOptions {
     std::size_t request_bytes_max = 1048575;  // servers close the connection beyond jute.maxbuffer
     std::size_t outstanding_max = 10000;      // beyond this, requests wait
     std::size_t waiting_max = 100000;         // beyond this: throttled_op or connection_loss
-    bool asks_for_feeds = true;  // false: subscriptions use watches, as with Apache ZooKeeper
+    bool asks_for_feeds = true;     // false: subscriptions use watches, as with Apache ZooKeeper
+    EntryScreen* screen = nullptr;  // It outlives the client. Null: all entries are read.
 };
 
 enum class SessionState {

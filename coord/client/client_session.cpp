@@ -39,6 +39,7 @@ ClientSession::ClientSession(asio::io_context& io, ClientOptions options, std::u
     : io_(io),
       options_(std::move(options)),
       chroot_(parsed(options_.connect).chroot),
+      first_host_(parsed(options_.connect).hosts.front()),
       hosts_(parsed(options_.connect).hosts, seed),
       backoff_(reconnect_pause_min, reconnect_pause_max),
       random_(seed),

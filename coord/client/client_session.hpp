@@ -85,6 +85,8 @@ public:
         return joined_at_ != Clock::time_point() && !has_feeds_ && !options_.dial;
     }
     [[nodiscard]] std::size_t request_bytes_max() const { return options_.request_bytes_max; }
+    [[nodiscard]] bool is_dialled() const { return is_dialled_; }
+    [[nodiscard]] EntryScreen* screen() const { return options_.screen; }
     FeedId add_feed(ReceiveChanges receive);
     void remove_feed(FeedId feed) { feeds_.erase(feed); }  // not from a feed's callback
     // An empty body means that the server does not know the changes.
@@ -170,11 +172,13 @@ private:
     std::string chroot_;
     std::optional<TlsContext> tls_;
     Fault tls_failure_{"coord.client", "core_tls_failing", Severity::notice};
+    EnsembleHost first_host_;  // of `connect`
     HostCycle hosts_;
     Backoff backoff_;
     std::mt19937_64 random_;
     std::size_t tried_ = 0;         // hosts tried since the last pause
     bool refused_locally_ = false;  // the last host is on loopback and refused the connection
+    bool is_dialled_ = false;       // the last host
     bool is_moving_ = false;        // the connection was closed for move_to()
     std::chrono::milliseconds spread_{0};
     std::chrono::microseconds held_back_{0};  // added to the next pause

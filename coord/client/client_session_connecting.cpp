@@ -39,6 +39,7 @@ Task<void> ClientSession::run() {
         const auto host = hosts_.next();
         const auto link = std::make_shared<Link>(io_, host.name, options_.frame_bytes_max);
         link_ = link;
+        is_dialled_ = options_.dial && host == first_host_;
         // Each host gets an equal part of the timeout, as in Java's client.
         join_by_ =
             Clock::now() + options_.session_timeout / static_cast<int>(hosts_.attempts_per_round());
@@ -47,7 +48,7 @@ Task<void> ClientSession::run() {
         attempts_.add();
         refused_locally_ = false;
         bool in = co_await connect(link, host);
-        if (in && tls_) in = co_await secure(link);
+        if (in && tls_ && !is_dialled_) in = co_await secure(link);
         if (in) in = co_await handshake(link);
         if (in) co_await serve(link);
         link->close();
@@ -59,7 +60,7 @@ Task<void> ClientSession::run() {
 Task<bool> ClientSession::connect(std::shared_ptr<Link> link, EnsembleHost host) {
     Error failed;
     const auto address = asio::ip::make_address(host.name, failed);
-    if (options_.dial) {
+    if (is_dialled_) {
         const auto descriptor = options_.dial();
         if (descriptor < 0) co_return false;
         // The protocol does not matter: all stream sockets are used in the same way.

@@ -72,6 +72,7 @@ public:
 
     void put(const CachedZnode& znode) {
         const auto name = name_of(znode.path);
+        if (name && znode.comes_soon && unconfirmed_.erase(*name) > 0) return;
         auto read =
             name ? rules_.read(*name, znode) : Parsed<T>{{}, "its name is not escaped correctly"};
         const bool has_room = entries_.size() < rules_.entries_max || (name && find(*name));
@@ -82,7 +83,7 @@ public:
         if (name) set(*name, nullptr);
         if (read.value)
             rules_.over_limit.add(znode.path, "there are too many");
-        else if (!read.error.empty())
+        else if (!read.error.empty() && !znode.is_withheld)
             rules_.malformed.add(znode.path, read.error);
     }
     void removed(std::string_view path) {

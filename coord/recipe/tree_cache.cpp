@@ -60,6 +60,11 @@ void TreeCache::State::start() {
     subscription.start([weak = weak_from_this()](std::vector<FeedChange> changes) {
         if (const auto self = weak.lock()) self->on_changes(std::move(changes));
     });
+    if (auto* const screen = client.screen()) {
+        on_release = std::make_shared<const EntryScreen::Release>(
+            [this](const std::string& path) { read_again(path); });
+        screen->on_release(on_release);
+    }
     if (client.state() == SessionState::connected) on_state(SessionState::connected);
 }
 
@@ -213,11 +218,31 @@ void TreeCache::State::put(const CachedZnode& znode) {
     const auto before = known.put(znode.path, {znode.stat.czxid, znode.stat.mzxid, walks});
     const bool news =
         !before || before->czxid != znode.stat.czxid || before->mzxid != znode.stat.mzxid;
-    if (news && callbacks.put) callbacks.put(znode);
+    if (!news || !callbacks.put) return;
+    if (auto* const screen = client.screen()) return screen_and_put(*screen, znode);
+    callbacks.put(znode);
+}
+
+void TreeCache::State::screen_and_put(EntryScreen& screen, const CachedZnode& znode) const {
+    using Verdict = EntryScreen::Verdict;
+    const auto verdict = screen.begin_entry(znode.path, znode.data, znode.stat);
+    if (verdict == Verdict::read)
+        callbacks.put(znode);
+    else
+        callbacks.put({znode.path, "{ in quarantine", znode.stat, true, verdict == Verdict::wait});
+    screen.end_entry();
+}
+
+void TreeCache::State::read_again(const std::string& path) {
+    if (stopped || !known.find(path)) return;
+    known.put(path, {Zxid{}, Zxid{}, walks});
+    on_event({EventType::node_data_changed, KeeperState::sync_connected, path});
 }
 
 void TreeCache::State::remove(std::string_view path, Zxid zxid) {
-    if (known.erase(path) && callbacks.removed) callbacks.removed(path, zxid);
+    if (!known.erase(path)) return;
+    if (auto* const screen = client.screen()) screen->removed(path);
+    if (callbacks.removed) callbacks.removed(path, zxid);
 }
 
 void TreeCache::State::name(std::string_view path, bool exists) const {

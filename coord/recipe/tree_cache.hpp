@@ -29,6 +29,9 @@ struct CachedZnode {
     std::string path;
     std::string data;
     Stat stat;
+    // The client's EntryScreen keeps its content back. `data` is then malformed for every reader.
+    bool is_withheld = false;
+    bool comes_soon = false;  // with `is_withheld`: a reader may keep what it knew of the znode
 };
 
 enum class Following {
@@ -53,6 +56,8 @@ struct TreeCacheCallbacks {
     // A chosen child and everything below it have been reported, or it does not exist. Called
     // before the `settled` of that step.
     std::function<void(std::string_view child)> has_read = {};
+    // A full read has reported all znodes that exist at `zxid`. Those that it has not found follow.
+    std::function<void(Zxid zxid)> has_read_all = {};
 };
 
 class TreeCache {

@@ -277,6 +277,7 @@ Task<void> TreeCache::State::list(std::uint64_t mine, std::vector<std::string> p
 }
 
 void TreeCache::State::end() {
+    if (full && callbacks.has_read_all) callbacks.has_read_all(client.last_zxid());
     if (full) sweep(root);
     end_chosen();
     if (stopped) return;
@@ -293,7 +294,10 @@ void TreeCache::State::end() {
     } else if (is_complete && due != Due::everything) {
         reported = begun_at;
     }
+    auto* const screen = client.screen();
+    if (screen != nullptr) screen->begin_step();
     if (callbacks.settled) callbacks.settled(told);
+    if (screen != nullptr) screen->end_step();
     if (stopped) return;
     wake_waiters();
     if (has_work()) begin_soon();

@@ -23,6 +23,7 @@
 #include "coord/base/awaited.hpp"
 #include "coord/base/compact_map.hpp"
 #include "coord/base/fault.hpp"
+#include "coord/client/entry_screen.hpp"
 #include "coord/client/subscription.hpp"
 #include "coord/recipe/chosen_children.hpp"
 #include "coord/recipe/tree_cache.hpp"
@@ -122,6 +123,8 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     void take(const std::string& path, Result<ZnodeData> found, Zxid zxid);
     void take_children(const std::string& path, const std::vector<std::string>& names);
     void put(const CachedZnode& znode);
+    void screen_and_put(EntryScreen& screen, const CachedZnode& znode) const;
+    void read_again(const std::string& path);
     void remove(std::string_view path, Zxid zxid);
     void name(std::string_view path, bool exists) const;
     void note(Zxid zxid) { changed_at = std::max(changed_at, zxid); }
@@ -161,6 +164,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     Following following;
     TreeCacheCallbacks callbacks;
     Subscription subscription;
+    std::shared_ptr<const EntryScreen::Release> on_release;
 
     bool connected = false;
     bool is_subscribed = false;

@@ -26,10 +26,6 @@ struct LastId {
     SessionId session{};  // that has read or written it; a restore ends all sessions
 };
 
-// How often the core has been restored or recovered: its zxids jump each time. Those of Apache
-// ZooKeeper advance as far in 256 elections, which skips some ids and does no harm.
-std::int64_t count_restores(Zxid zxid) { return static_cast<std::int64_t>(zxid) / zxid_jump; }
-
 // Reads the last id of a type, and skips the ids that a restore may have lost. The restore may have
 // lost the whole znode, too.
 Task<Result<LastId>> read_last(Client& client, std::string path) {

@@ -18,6 +18,7 @@ namespace coord {
 namespace {
 
 constexpr std::int32_t access_control_format = 3;  // the first in which commands have these flags
+constexpr std::size_t short_queue_bytes = std::size_t{1} << 20U;
 constexpr std::size_t spare_buffers_max = 64;
 constexpr std::size_t spare_buffer_bytes_max = std::size_t{256} << 10U;
 // Connections with less unread output are not closed.
@@ -152,6 +153,9 @@ bool RequestProcessor::listens_to(const Conversation& conversation) const {
     const bool is_full = unread_bytes_ >= options_.output_bytes_total_max / 2;
     if (is_full && conversation.unsent_bytes() > 0) return false;
     if (waiting == 0) return true;
+    // Every write waits for those before it, so a flood must wait in its own socket. Agents have
+    // health among their requests, and limit the others themselves.
+    if (!conversation.has_feeds && writes_.queued_bytes() >= short_queue_bytes) return false;
     return waiting < options_.outstanding_per_connection_max && !is_overloaded();
 }
 
