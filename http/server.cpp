@@ -272,6 +272,7 @@ Server::Parts::~Parts() {
     tls.reset();
     proxy.reset();
     gate.stop();
+    router.stop();
     api.sync_test->lack.reset();  // It has a timer of `io`.
     io.reset();
 }

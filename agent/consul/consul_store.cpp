@@ -7,6 +7,7 @@
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
 
+#include <algorithm>
 #include <cassert>
 #include <chrono>
 #include <random>
@@ -21,6 +22,11 @@ using coord::Result;
 
 constexpr int races_max = 100;  // if others write the same znodes
 constexpr std::chrono::seconds records_patience{5};
+
+bool lacks_values(const KvPlan& planned) {
+    return std::ranges::any_of(planned.results,
+                               [](const auto& one) { return !one.entry.has_value(); });
+}
 
 KvPlan written_at(CatalogIndex index, KvPlan planned) {
     for (auto& result : planned.results) {
@@ -48,6 +54,7 @@ struct ConsulStore::State {
     coord::Task<Result<void>> reached(coord::Zxid zxid);
     coord::Task<Result<void>> sync();
     coord::Task<Result<void>> make_roots();
+    coord::Task<Result<void>> sync_values_of(const std::string& session);
     coord::Task<Result<coord::Zxid>> commit(std::vector<coord::Op> ops);
     coord::Task<Result<KvPlan>> plan_guarded(const std::vector<KvOperation>& operations);
     coord::Task<Result<keys::Generations>> read_generations_of(const std::string& session);
@@ -95,6 +102,20 @@ coord::Task<Result<void>> ConsulStore::State::make_roots() {
     co_return Result<void>();
 }
 
+// As sync(), and the keys that the session has locked then have their values.
+coord::Task<Result<void>> ConsulStore::State::sync_values_of(const std::string& session) {
+    if (const auto current = co_await sync(); !current) co_return current.error();
+    for (int i = 0; i < races_max; ++i) {
+        const auto locked = kv.locked_by(session);
+        if (std::ranges::all_of(locked, &keys::KvEntry::has_value)) co_return Result<void>();
+        for (const auto& entry : locked) {
+            const keys::KeyRange range{entry->key};
+            if (const auto loaded = co_await kv.load(range); !loaded) co_return loaded.error();
+        }
+    }
+    co_return Errc::bad_version;
+}
+
 // Returns the transaction's zxid. Fails with a conflict (coord::is_conflict) if the views were
 // outdated; then they are current again. Creates missing roots of the tree.
 coord::Task<Result<coord::Zxid>> ConsulStore::State::commit(std::vector<coord::Op> ops) {
@@ -118,6 +139,12 @@ coord::Task<Result<coord::Zxid>> ConsulStore::State::commit(std::vector<coord::O
 // The first plan only says which generations matter. The view must be newer than their versions.
 coord::Task<Result<KvPlan>>
 ConsulStore::State::plan_guarded(const std::vector<KvOperation>& operations) {
+    for (const auto& operation : operations) {
+        if (!kv.is_bounded() || operation.verb < KvVerb::get || operation.verb > KvVerb::get_tree)
+            continue;
+        const keys::KeyRange range{operation.key, operation.verb == KvVerb::get_tree};
+        if (const auto loaded = co_await kv.load(range); !loaded) co_return loaded.error();
+    }
     auto planned = plan(operations, kv.entries(), records);
     auto paths = keys::generations_in(planned.ops);
     if (paths.empty()) co_return planned;
@@ -192,7 +219,7 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
         if (renewal && last && last->version != *renewal) co_return Ending::renewed;
         const auto generations = co_await state->read_generations_of(id);
         if (!generations) co_return generations.error();
-        const auto current = co_await state->sync();
+        const auto current = co_await state->sync_values_of(id);
         if (!current) co_return current.error();
         const auto& sessions = state->records.sessions();
         const auto session = sessions.find(id);
@@ -222,6 +249,7 @@ coord::Task<Result<KvPlan>> ConsulStore::run(std::vector<KvOperation> operations
         auto guarded = co_await state->plan_guarded(operations);
         if (!guarded) co_return guarded.error();
         auto planned = std::move(*guarded);
+        if (lacks_values(planned)) continue;
         // Another agent's recent write may change the verdict.
         if (!planned.failures.empty() && !std::exchange(is_current, true)) {
             if (const auto current = co_await state->sync(); !current) co_return current.error();

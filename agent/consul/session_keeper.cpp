@@ -63,6 +63,7 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
     coord::Task<bool>
     end_session(std::string id, std::string why, std::optional<std::int32_t> version);
     coord::Task<bool> end_delays();
+    coord::Task<bool> release_keys_of(std::string session);
     coord::Task<bool> release_orphans();
     coord::Task<bool> trim_events();
 
@@ -224,7 +225,8 @@ coord::Task<bool> SessionKeeper::State::end_failed() {
         const auto session = sessions.find(id);
         const auto why =
             session == sessions.end() ? std::nullopt : failed_check(*session->second, catalog);
-        if (why && !co_await end_session(id, *why, std::nullopt)) co_return false;
+        const bool is_unread = why && catalog.withholds_entry_of(session->second->node);
+        if (why && !is_unread && !co_await end_session(id, *why, std::nullopt)) co_return false;
         suspects.erase(id);
     }
     co_return true;
@@ -250,6 +252,22 @@ coord::Task<bool> SessionKeeper::State::end_delays() {
     co_return true;
 }
 
+coord::Task<bool> SessionKeeper::State::release_keys_of(std::string session) {
+    const auto record = co_await client.exists(session_path(session));
+    if (!renewals) co_return false;
+    if (record) co_return true;  // The session lives, but this agent cannot read it.
+    for (const auto& locked : kv.locked_by(session)) {
+        const keys::KeyRange range{locked->key};
+        const auto loaded = co_await kv.load(range);
+        const auto held = kv.find(locked->key);
+        if (!loaded || !renewals || !held || !held->has_value()) co_return false;
+        std::vector<KvOperation> unlock;
+        unlock.push_back({KvVerb::unlock, held->key, held->value, held->flags, 0, session});
+        if (!co_await store.run(std::move(unlock)) || !renewals) co_return false;
+    }
+    co_return true;
+}
+
 // Releases the locks of sessions that no longer exist, and finishes sessions that ended only in
 // part.
 coord::Task<bool> SessionKeeper::State::release_orphans() {
@@ -257,13 +275,7 @@ coord::Task<bool> SessionKeeper::State::release_orphans() {
     if (const auto current = co_await store.sync(); !current || !renewals) co_return false;
     const auto& sessions = store.records().sessions();
     for (const auto& owner : kv.lock_owners()) {
-        if (sessions.contains(owner)) continue;
-        for (const auto& held : kv.locked_by(owner)) {
-            std::vector<KvOperation> unlock;
-            unlock.push_back(
-                {KvVerb::unlock, held->key, held->value, held->flags, 0, held->session});
-            if (!co_await store.run(std::move(unlock)) || !renewals) co_return false;
-        }
+        if (!sessions.contains(owner) && !co_await release_keys_of(owner)) co_return false;
     }
     for (const auto& [id, session] : Records<Session>(sessions)) {
         if (versions.contains(id)) continue;

@@ -26,8 +26,8 @@ void require_absent(const std::string& path, std::vector<coord::Op>& ops) {
 }
 
 bool is_same(const keys::KvEntry& a, const keys::KvEntry& b) {
-    return a.value == b.value && a.flags == b.flags && a.session == b.session &&
-           a.lock_index == b.lock_index;
+    return a.value == b.value && a.absent_bytes == b.absent_bytes && a.flags == b.flags &&
+           a.session == b.session && a.lock_index == b.lock_index;
 }
 
 // One transaction: each operation sees what those before it have done.
@@ -107,7 +107,10 @@ void KvPlanner::show(const std::string& key, bool with_value) {
         return fail("the results of this transaction exceed 32 MiB", false);
     }
     KvResult result{*draft(key).now};
-    if (!with_value) result.entry.value.clear();
+    if (!with_value) {
+        result.entry.value.clear();
+        result.entry.absent_bytes = 0;
+    }
     plan_.results.push_back(std::move(result));
     shown_.push_back(key);
 }
@@ -117,6 +120,7 @@ void KvPlanner::put(const KvOperation& operation) {
     if (!now) now.emplace();
     now->key = operation.key;
     now->value = operation.value;
+    now->absent_bytes = 0;
     now->flags = operation.flags;
     show(operation.key);
 }

@@ -29,7 +29,15 @@ void open_http(const Groups& groups) {
     options.metrics = {[&] { return self.parts.metrics(); }};
     options.servers = self.servers();
     options.terminal = {self.node.name, self.core.is_embedded(), observation.asks_hosts()};
-    options.coord_status = [&] { return self.core.status(self.status.is_connected()); };
+    options.coord_status = [&] {
+        auto status = self.core.status(self.status.is_connected());
+        if (!known.uses_other_server()) return status;
+        const auto away = known.fallback->find_whereabouts();
+        status.serves = std::exchange(status.known_leader, true);
+        status.stand_in = away.server;
+        if (status.leader.empty()) status.leader = away.leader;
+        return status;
+    };
     options.waits_to_join = self.membership.is_waiting();
     options.has_answers = [&] { return known.restored != nullptr || self.status.is_ready(); };
     options.core_access = client_options(self.config);
@@ -62,7 +70,8 @@ void open_http(const Groups& groups) {
          .status = {.journal = duties.journal,
                     .quarantine = quarantine,
                     .questions = observation.questions(),
-                    .look_at_this_host = [&] { return observation.this_host().look_now(); }},
+                    .look_at_this_host = [&] { return observation.this_host().look_now(); },
+                    .entries = &known.quarantine},
          .site = {.expectations = known.expectations,
                   .sites = duties.site_store,
                   .links = duties.links},
@@ -186,6 +195,7 @@ coord::Task<std::string> Agent::reload(config::Config next) {
     self.config.access_control = next.access_control;
     note_open_access();
     self.config.grants = next.grants;
+    self.config.http.rate_limits = next.http.rate_limits;
     const auto rights = permissions(self.config);
     self.process.faces.reload(rights);
     self.core.reload(rights);

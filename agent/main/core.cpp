@@ -79,7 +79,8 @@ coord::ServerOptions Core::server_options(authority::HostMembership& membership)
 coord::ClientOptions Core::client_options() {
     auto options = agent::main::client_options(config_);
     if (foreign_) return options;
-    options.connect = "127.0.0.1:2181";  // not used, because of `dial`
+    options.connect = dialled_address;
+    if (has_fallback()) options.tls = coord::ClientTls{config_.coord.tls.files, {}};
     // No limit counts this connection: other clients cannot lock this agent out of its own core.
     options.dial = [this] { return embedded_ ? embedded_->server().dial() : -1; };
     return options;

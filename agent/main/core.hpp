@@ -46,6 +46,8 @@ public:
 class Core {
 public:
     static constexpr bool raises_faults = true;
+    static constexpr const char* dialled_address =
+        "127.0.0.1:2181";  // stands for the embedded core
 
     using Embed = std::function<std::unique_ptr<EmbeddedCore>(coord::ServerOptions,
                                                               std::optional<coord::BackupOptions>)>;
@@ -80,6 +82,8 @@ public:
     [[nodiscard]] bool is_embedded() const { return embedded_ != nullptr; }
     // No other agent can join this one's core.
     [[nodiscard]] bool is_alone() const { return embedded_ && config_.coord.peer_listen.empty(); }
+    // Whether the agent has an embedded core, and a certificate for the other servers.
+    [[nodiscard]] bool has_fallback() const { return embedded_ && is_of_cluster_; }
     // Null unless embedded.
     [[nodiscard]] overview::ServerClock* clock() { return embedded_ ? &clock_ : nullptr; }
     // The ensemble whose catalog is in the data directory.

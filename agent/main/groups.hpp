@@ -12,6 +12,7 @@
 #include "agent/base/host/data_dir.hpp"
 #include "agent/base/host/environment.hpp"
 #include "agent/cluster/authority/host_membership.hpp"
+#include "agent/cluster/authority/server_fallback.hpp"
 #include "agent/cluster/bulletins/bulletin_store.hpp"
 #include "agent/cluster/keys/kv.hpp"
 #include "agent/cluster/rights/acl_store.hpp"
@@ -21,6 +22,7 @@
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/catalog/catalog_keeper.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
+#include "agent/discovery/checks/entry_quarantine.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
 #include "agent/discovery/checks/reach_watch.hpp"
 #include "agent/discovery/checks/role_watch.hpp"
@@ -79,6 +81,7 @@ struct Identity {
     [[nodiscard]] std::string_view find_need_for_all() const;
     [[nodiscard]] bool follows_all() const;
     [[nodiscard]] bool stands_for_master() const;
+    [[nodiscard]] std::optional<std::size_t> find_key_bytes_max() const;  // nothing: no bound
     [[nodiscard]] net::Servers servers() const;
     [[nodiscard]] std::string session_owner() const;
 };
@@ -91,7 +94,9 @@ void await_core(const Identity& self);
 
 // The agent's copies of the tree.
 struct Knowledge {
+    checks::EntryQuarantine& quarantine;
     coord::Client& client;
+    authority::ServerFallback* fallback;  // null unless it is a server that has joined
     coord::EnsembleClock& clock;
     catalog::Catalog& catalog;
     connections::LocalAnswers& answers;
@@ -110,6 +115,9 @@ struct Knowledge {
     std::function<catalog::Publication(catalog::Scope)> everything;
     std::shared_ptr<const catalog::Publication> restored = {};  // from the saved catalog; or null
 
+    [[nodiscard]] bool uses_other_server() const {
+        return fallback != nullptr && fallback->is_away();
+    }
     [[nodiscard]] std::function<std::int64_t()> clock_ms() const;  // the cluster's
     // The same, but 0 while it is not known: nothing may expire then.
     [[nodiscard]] std::function<std::int64_t()> known_clock_ms() const;

@@ -78,6 +78,12 @@ bool Identity::stands_for_master() const {
     return core.is_embedded() || (membership.cluster().empty() && follows_all());
 }
 
+// A server has all values in its core anyway.
+std::optional<std::size_t> Identity::find_key_bytes_max() const {
+    if (core.is_embedded()) return std::nullopt;
+    return follows_all() ? config.catalog.key_bytes_max : config.catalog.key_bytes_max.value_or(0);
+}
+
 net::Servers Identity::servers() const {
     net::Servers servers{.urls = config.catalog.servers};
     if (!membership.cluster().empty() && config.coord.connect_tls.enabled) {

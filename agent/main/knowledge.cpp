@@ -35,6 +35,17 @@ following::Following* make_following(const Identity& self, catalog::Catalog& cat
         io, catalog, following::FollowingOptions{self.config.catalog, self.node.name, ask});
 }
 
+authority::ServerFallback* make_fallback(const Identity& self, coord::Client& client) {
+    if (!self.core.has_fallback()) return nullptr;
+    const auto& core = self.core;
+    return &self.parts.own<authority::ServerFallback>(
+        client,
+        authority::ServerFallbackOptions{.own = Core::dialled_address,
+                                         .member = [&core] { return core.member(); },
+                                         .leader = [&core] { return core.status(false).leader; },
+                                         .list_servers = self.core.server_list()});
+}
+
 catalog::Publication list_everything(const catalog::Catalog& catalog,
                                      const host::AgentStatus& status) {
     catalog::SavedCatalog known;
@@ -147,7 +158,11 @@ const Knowledge& build_knowledge(const Identity& self) {
     const auto& clocks = self.environment.clocks;
     auto session = self.core.client_options();
     session.resume = self.data.load_session(self.session_owner());
+    auto& quarantine =
+        parts.own<checks::EntryQuarantine>(io, self.config.data_dir / "entry-crashes");
+    session.screen = &quarantine;
     auto& client = parts.own<coord::Client>(io, std::move(session));
+    auto* const fallback = make_fallback(self, client);
     auto& clock = parts.own<coord::EnsembleClock>(
         client,
         "/roster/clock",
@@ -172,7 +187,7 @@ const Knowledge& build_knowledge(const Identity& self) {
     auto* const following = make_following(self, catalog);
     auto& server_requests =
         parts.own<following::ServerRequests>(io, self.core.is_embedded(), self.servers());
-    auto& kv = parts.own<keys::KvStore>(client);
+    auto& kv = parts.own<keys::KvStore>(client, self.find_key_bytes_max());
     auto& acl = parts.own<rights::AclStore>(client, self.config.datacenter);
     auto& consul = parts.own<consul::ConsulStore>(client, kv);
     auto& bulletins = parts.own<bulletins::BulletinStore>(client, self.node.name);
@@ -187,7 +202,9 @@ const Knowledge& build_knowledge(const Identity& self) {
     auto& dynamic_names = parts.own<dns_updates::DynamicNames>(client);
     auto& keeper = parts.own<catalog::CatalogKeeper>(
         io, self.disk, keeper_options(self, catalog, following, dynamic_names, acl));
-    auto& known = parts.own<Knowledge>(client,
+    auto& known = parts.own<Knowledge>(quarantine,
+                                       client,
+                                       fallback,
                                        clock,
                                        catalog,
                                        answers,

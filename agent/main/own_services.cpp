@@ -76,6 +76,8 @@ const OwnServices& build_own_services(const Identity& self, const Knowledge& kno
     auto of_registrar =
         registrar_options(config, outside.clocks, self.node, self.address.moved_from());
     of_registrar.core_clock_ms = known.clock_ms();
+    if (known.restored)
+        of_registrar.saved_at = coord::Zxid{static_cast<std::int64_t>(known.restored->index)};
     auto& registrar =
         parts.own<registry::Registrar>(io, outside.threads, known.client, std::move(of_registrar));
     auto& quarantine = parts.own<checks::Quarantine>(config.data_dir / "crashes");

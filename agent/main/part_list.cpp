@@ -14,6 +14,7 @@
 #include "agent/main/options.hpp"
 #include "agent/status/alerts/majority_watch.hpp"
 #include "agent/status/overview/clock_poll.hpp"
+#include "agent/status/overview/large_keys.hpp"
 #include "agent/status/overview/stuck_master.hpp"
 
 #include <chrono>
@@ -41,8 +42,9 @@ void add_session(const Identity& self, const Knowledge& known, const OwnServices
         known.client,
         self.data,
         self.disk,
-        host::CoreSessionOptions{
-            self.session_owner(), withdraw, [&] { return self.core.has_leader(); }});
+        host::CoreSessionOptions{self.session_owner(), withdraw, [&] {
+                                     return self.core.has_leader() || known.uses_other_server();
+                                 }});
 }
 
 // A host that shuts down waits a second at most, and goes on whatever the answer is.
@@ -94,7 +96,10 @@ void add_majority_watch(const Groups& groups) {
             .member = core.is_embedded() ? core.member() : 0,
             .file = self.config.data_dir / "majority-lost",
             .has_leader =
-                [&, has_session] { return core.is_embedded() ? core.has_leader() : has_session(); },
+                [&, has_session] {
+                    return core.is_embedded() ? core.has_leader() || known.uses_other_server()
+                                              : has_session();
+                },
             .has_session = has_session,
             .list_servers = self.core.server_list(),
             .is_chosen = is_chosen,
@@ -178,6 +183,7 @@ void list_readers(const Groups& groups) {
     parts.listen(self.status);
     self.process.faces.add_to(parts,
                               known.following != nullptr ? Gets::withheld : Gets::all_answers);
+    parts.add(known.quarantine);
     parts.add(duties.notes);
     parts.add(duties.session_keeper);
     parts.add(known.catalog);
@@ -248,6 +254,8 @@ void list_writers(const Groups& groups) {
     parts.add(known.server_requests);
     for (const auto build : self.process.program.tools) build(for_modules(groups));
     duties.master.add(known.acl, duties.links);
+    duties.master.add(parts.make<overview::LargeKeys>(
+        self.environment.io, known.kv, duties.notes, self.config.coord.limits.data_bytes_max));
     if (!self.config.member_path.empty())
         parts.make<registry::MemberZnode>(known.client, self.config.member_path, self.node);
     if (is_server) parts.add(duties.links);
@@ -279,6 +287,7 @@ void show_restored(const Groups& groups) {
 
 void list_parts(const Groups& groups) {
     list_readers(groups);
+    if (groups.known.fallback != nullptr) groups.self.parts.add(*groups.known.fallback);
     add_session(groups.self, groups.known, groups.own);
     list_writers(groups);
 

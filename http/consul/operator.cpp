@@ -199,7 +199,23 @@ coord::Task<coord::Result<coord::SavedSnapshot>> save(AdminApi& api, bool stale)
 
 }  // namespace
 
+namespace {
+
+CoordStatus status_of_core(const Api& api) {
+    return api.options.coord_status ? api.options.coord_status() : CoordStatus();
+}
+
+// This server's data and its list of servers are old, though the core works.
+Response refuse_cut_off(const std::string& stand_in) {
+    return plain(
+        503, "this host's server has lost the leader, but the core works: run this on " + stand_in);
+}
+
+}  // namespace
+
 coord::Task<Response> get_raft_configuration(AdminApi& api, const Request& request) {
+    if (const auto core = status_of_core(api); !core.stand_in.empty() && !core.serves)
+        co_return refuse_cut_off(core.stand_in);
     coord::MembershipOrder order;
     co_return co_await carry_out(api, request, std::move(order));
 }
@@ -231,6 +247,8 @@ coord::Task<Response> put_finish_upgrade(AdminApi& api, const Request& request) 
 
 coord::Task<Response> get_snapshot(AdminApi& api, const Request& request) {
     if (!api.parts.core.save_snapshot) co_return refuse_without_core(api);
+    if (const auto core = status_of_core(api); !core.stand_in.empty() && !request.has("stale"))
+        co_return refuse_cut_off(core.stand_in);
     std::function<coord::Task<coord::Result<coord::SavedSnapshot>>()> work =
         [&api, stale = request.has("stale")] { return save(api, stale); };
     auto saved = co_await api.agent.run(std::move(work), snapshot_patience);

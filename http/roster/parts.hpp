@@ -12,8 +12,9 @@ namespace agent::authority {
 struct ClusterDoor;
 }
 namespace agent::checks {
+class EntryQuarantine;
 class Quarantine;
-}
+}  // namespace agent::checks
 namespace agent::expectations {
 class ExpectationStore;
 }
@@ -49,6 +50,7 @@ struct StatusParts {
     agent::checks::Quarantine& quarantine;
     agent::overview::Questions& questions;
     std::function<coord::Task<void>()> look_at_this_host;  // publishes what it finds
+    agent::checks::EntryQuarantine* entries = nullptr;
 };
 
 // What holds for the whole site, and its links to others.

@@ -1,5 +1,6 @@
 #include "http/roster/quarantine.hpp"
 
+#include "agent/discovery/checks/entry_quarantine.hpp"
 #include "agent/discovery/checks/quarantine.hpp"
 #include "http/server/api.hpp"
 #include "http/server/json.hpp"
@@ -20,6 +21,13 @@ json::array encode_quarantine(const StatusApi& api) {
         out.emplace_back(
             json::object{{"CheckID", id}, {"ServiceID", service}, {"Crashes", crashes}});
     }
+    if (api.parts.entries == nullptr) return out;
+    for (const auto& [path, writer, crashes] : api.parts.entries->list())
+        out.emplace_back(json::object{{"CheckID", ""},
+                                      {"ServiceID", ""},
+                                      {"Crashes", crashes},
+                                      {"Entry", text(path)},
+                                      {"Writer", text(writer)}});
     return out;
 }
 
@@ -36,8 +44,11 @@ coord::Task<Response> get_quarantine(StatusApi& api, const Request& request) {
 coord::Task<Response> put_quarantine_restore(StatusApi& api, const Request& request) {
     std::function<coord::Task<Response>()> work =
         [&api, id = request.parameter]() -> coord::Task<Response> {
+        if (api.parts.entries != nullptr && api.parts.entries->restore(id)) co_return Response{};
         if (!api.parts.quarantine.holds(id))
-            co_return plain(404, "Check \"" + id + "\" is not in quarantine");
+            co_return plain(404,
+                            (id.starts_with('/') ? "Entry \"" : "Check \"") + id +
+                                "\" is not in quarantine");
         api.parts.quarantine.clear(id);
         co_return Response{};
     };

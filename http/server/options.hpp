@@ -45,6 +45,8 @@ struct CoordStatus {
     bool is_server = false;      // this agent runs a server of the core
     bool leads = false;          // that server is the leader
     std::int64_t last_zxid = 0;  // the last that it applied
+    std::string stand_in = {};   // another server, which has this agent's session instead
+    bool serves = true;          // false: with `stand_in`, its own server has no leader
 };
 
 // The result of a reload.

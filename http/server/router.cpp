@@ -142,7 +142,11 @@ bool has_outlived_rights(const Gate& gate, const Request& request) {
 }  // namespace
 
 Router::Router(Api& api, std::span<const Route> routes, PathRules rules)
-    : api_(api), table_(routes), rules_(rules), counts_(routes.size() + 1) {
+    : api_(api),
+      table_(routes),
+      rules_(rules),
+      counts_(routes.size() + 1),
+      throttle_(api.agent.http_io()) {
     for (const auto& route : routes) {
         places_.emplace(route.pattern, static_cast<std::size_t>(&route - routes.data()));
         pattern_bytes_max_ = std::max(pattern_bytes_max_, route.pattern.size());
@@ -182,6 +186,38 @@ coord::Task<Response> Router::dispatch(const Route& route, Request& request) {
         co_return std::move(*refusal);
     // Free the body: a read may wait for minutes.
     if (method.handler == route.get.handler) std::string().swap(request.body);
+    co_return co_await dispatch_in_turn(route, method, request);
+}
+
+coord::Task<Response>
+Router::dispatch_in_turn(const Route& route, const Method& method, Request& request) {
+    const auto urgency = urgency_of(route.pattern, request);
+    auto who = request.principal;
+    if (urgency != Urgency::urgent && throttle_.needs_name(*who))
+        who = co_await api_.gate.complete(who);
+    const auto now = Throttle::Clock::now();
+    const auto wait = throttle_.count(*who, urgency, request.body.size(), now);
+    if (!wait) {
+        auto refusal =
+            plain(429, "Too many requests: http.rate_limits of this agent slows you down");
+        refusal.header.emplace_back("Retry-After", "5");
+        co_return refusal;
+    }
+    if (wait->count() > 0) {
+        boost::asio::steady_timer pause(api_.agent.http_io(), *wait);
+        co_await pause.async_wait(coord::use_tuple);
+    }
+    Throttle::Turn turn;
+    // Without the core, each write waits for its own timeout, and delays nothing.
+    if (urgency == Urgency::data && api_.catalog.connected()) {
+        turn = co_await throttle_.take_turn(*who, request.body.size(), now + 10 * agent_patience);
+        if (!turn) co_return refuse_late();
+    }
+    co_return co_await carry_out(route, method, request);
+}
+
+coord::Task<Response>
+Router::carry_out(const Route& route, const Method& method, Request& request) {
     if (api_.proxy != nullptr && method.sight != Sight::own) {
         if (auto answer = co_await look_beyond(api_, method.sight, request))
             co_return std::move(*answer);
@@ -232,7 +268,7 @@ coord::Task<Response> Router::answer(Request& request) {
 }
 
 std::vector<coord::Metric> Router::metrics() const {
-    std::vector<coord::Metric> samples;
+    auto samples = throttle_.metrics();
     for (std::size_t i = 0; i < counts_.size(); ++i) {
         const std::string route(i < table_.size() ? table_[i].pattern : "other");
         for (std::size_t status = 0; status < counts_[i].size(); ++status) {

@@ -13,6 +13,7 @@
 #include "http/server/gate.hpp"
 #include "http/server/inputs.hpp"
 #include "http/server/message.hpp"
+#include "http/server/throttle.hpp"
 
 #include <array>
 #include <cstddef>
@@ -75,7 +76,12 @@ public:
     coord::Task<Response> answer(Request& request);
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
+    void stop() { throttle_.stop(); }
+
 private:
+    coord::Task<Response>
+    dispatch_in_turn(const Route& route, const Method& method, Request& request);
+    coord::Task<Response> carry_out(const Route& route, const Method& method, Request& request);
     using Classes = std::array<coord::Counter, 5>;  // 1xx … 5xx
 
     [[nodiscard]] std::size_t find(std::string_view path) const;  // table_.size(): none
@@ -86,7 +92,8 @@ private:
     std::unordered_map<std::string_view, std::size_t> places_;  // in the table, by pattern
     std::size_t pattern_bytes_max_ = 0;
     PathRules rules_;
-    std::vector<Classes> counts_;   // one per route; the last is for unknown paths
+    std::vector<Classes> counts_;  // one per route; the last is for unknown paths
+    Throttle throttle_;
     bool waits_for_unread_ = true;  // until that has failed: the core may never grant them
 };
 

@@ -54,7 +54,9 @@ ContainerServices::ContainerServices(asio::io_context& io,
       registrar_(registrar),
       runner_(runner),
       options_(std::move(options)),
-      followed_({options_.config, registrar.node().name, registrar.node().address}) {}
+      followed_({options_.config, registrar.node().name, registrar.node().address},
+                options_.config.socket.empty() ? config::GuardConfig{.hold_max = {}}
+                                               : options_.guard) {}
 
 void ContainerServices::start() {
     for (const auto& [id, service] : registrar_.services()) {

@@ -36,6 +36,7 @@ struct ContainerServicesOptions {
     bool is_systemd_service = false;         // so there may be a root helper
     bool finds_address = false;              // the configuration names no address of the host
     std::vector<std::string> dns_listen = {};
+    config::GuardConfig guard = {};
 };
 
 class ContainerServices {

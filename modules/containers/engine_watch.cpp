@@ -253,6 +253,16 @@ coord::Task<coord::Fallible> EngineWatch::list(bool reads_all) {
     std::erase_if(known_, [&](const auto& one) {
         return one.second.declares_nothing && !listed.value->contains(one.first);
     });
+    // No event has told of their end. The reader gets a whole list, and decides whether to believe it.
+    const auto is_missing = [&](const auto& one) {
+        const auto& last = one.second.container;
+        return reads_all && last && last->status == "running" && last->started_ms < began_ms &&
+               one.second.died_ms <= last->started_ms && !listed.value->contains(one.first);
+    };
+    if (std::ranges::count_if(known_, is_missing) > 1) {
+        std::erase_if(known_, is_missing);
+        ++token_;
+    }
     // A container that the list lacks may be newer than it.
     for (auto& [id, known] : known_) {
         if (listed.value->contains(id)) continue;

@@ -4,6 +4,7 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/model/shell_word.hpp"
+#include "agent/base/model/tag_check.hpp"
 #include "agent/base/model/unit_transition.hpp"
 #include "agent/discovery/checks/reach.hpp"
 #include "agent/discovery/sources/labels.hpp"
@@ -26,6 +27,7 @@
 namespace agent::containers {
 namespace {
 
+constexpr int silences_max = 3;          // of a held service
 constexpr std::int64_t signalled = 128;  // plus the signal: the exit code of a killed process
 
 // Docker also sets its flag if only a child was killed, and Podman never clears it.
@@ -67,17 +69,18 @@ void FollowedContainers::take(const ContainerNews& news, std::int64_t now_ms) {
     const bool was_away = !std::exchange(engine_fault_, news.fault).empty();
     engine_refusal_ = news.refusal;
     const bool is_complete = news.is_whole && news.fault.empty();
-    if (is_complete) remove_all_but(news.changed);
+    if (is_complete) remove_all_but(news.changed, now_ms);
     for (const auto& id : news.gone) remove(id);
     for (const auto& container : news.changed) put(container, now_ms);
     for (const auto& id : std::exchange(unsettled_, {}))
         if (containers_.contains(id)) review(containers_.at(id), now_ms);
+    end_holds(now_ms);
     if (!is_complete && was_away == !news.fault.empty()) return;
 
     std::vector<std::string> unclaimed;
     for (auto& [id, offer] : offers_) {
         if (was_away && offer.port == PortState::closed) offer.port = PortState::untried;
-        if (is_complete && offer.owner.empty())
+        if (is_complete && offer.owner.empty() && !held_.contains(id))
             unclaimed.push_back(id);
         else
             refresh(offer);
@@ -85,11 +88,56 @@ void FollowedContainers::take(const ContainerNews& news, std::int64_t now_ms) {
     for (const auto& id : unclaimed) withdraw(id, {});
 }
 
-void FollowedContainers::remove_all_but(const std::vector<Container>& containers) {
+void FollowedContainers::remove_all_but(const std::vector<Container>& containers,
+                                        std::int64_t now_ms) {
     std::set<std::string> gone;
     for (const auto& [id, followed] : containers_) gone.insert(id);
-    for (const auto& container : containers) gone.erase(container.id);
+    std::set<std::string> listed;  // services
+    for (const auto& container : containers) {
+        gone.erase(container.id);
+        if (const auto known = containers_.find(container.id); known != containers_.end())
+            listed.insert(known->second.ids.begin(), known->second.ids.end());
+        sources::LeftOut ignored;
+        const auto declared = read_declaration(container, rules_, ignored);
+        if (!declared.value) continue;
+        for (const auto& service : declared.value->services) listed.insert(service.id);
+    }
+    hold_missing(listed, now_ms);
     for (const auto& id : gone) remove(id);
+}
+
+void FollowedContainers::hold_missing(const std::set<std::string>& listed, std::int64_t now_ms) {
+    const auto is_missing = [&](const auto& one) {
+        return !listed.contains(one.first) && !held_.contains(one.first);
+    };
+    const auto missing = static_cast<std::size_t>(std::ranges::count_if(offers_, is_missing));
+    if (!guard_.doubts(missing, offers_.size() - held_.size())) return;
+    for (auto& one : offers_) {
+        auto& [id, offer] = one;
+        const bool serves = offer.ordered && offer.ordered->health == Health::passing;
+        if (!is_missing(one) || !serves || !can_be_probed(offer.service)) continue;
+        if (const auto owner = containers_.find(std::exchange(offer.owner, {}));
+            owner != containers_.end())
+            owner->second.ids.erase(id);
+        if (std::erase_if(offer.service.tags, is_role) > 0) offer.is_registered = false;
+        offer.held_until_ms = now_ms + guard_.hold_max.count();
+        offer.probe = 0;  // The next one begins at once.
+        held_.insert(id);
+    }
+}
+
+void FollowedContainers::end_holds(std::int64_t now_ms) {
+    std::erase_if(held_, [this](const auto& id) { return !offers_.at(id).owner.empty(); });
+    if (held_.empty()) return;
+    std::set<std::pair<std::string, std::uint16_t>> taken;
+    for (const auto& [id, offer] : offers_)
+        if (!held_.contains(id)) taken.emplace(offer.service.address, offer.service.port);
+    for (const auto& id : std::set(held_)) {
+        const auto& offer = offers_.at(id);
+        if (now_ms >= offer.held_until_ms ||
+            taken.contains({offer.service.address, offer.service.port}))
+            withdraw(id, "its engine no longer lists its container");
+    }
 }
 
 void FollowedContainers::put(const Container& container, std::int64_t now_ms) {
@@ -236,6 +284,7 @@ bool FollowedContainers::claim(const Container& container, const std::string& id
 
 void FollowedContainers::withdraw(const std::string& id, std::string failure) {
     const auto gone = offers_.extract(id);
+    held_.erase(id);
     if (gone && gone.mapped().ordered)
         orders_.services.push_back({.id = id, .failure = std::move(failure)});
 }
@@ -274,6 +323,12 @@ bool FollowedContainers::wants(const PortProbe& probe) const {
 bool FollowedContainers::take(const PortProbe& probe, PortState found) {
     if (!wants(probe)) return false;
     const auto offer = offers_.find(probe.id);
+    auto& silences = offer->second.silences;
+    silences = found == PortState::unclear ? silences + 1 : 0;
+    if (held_.contains(probe.id) && (found == PortState::closed || silences >= silences_max)) {
+        withdraw(probe.id, {});
+        return false;
+    }
     auto& port = offer->second.port;
     // Silence changes nothing that a reply has shown. But while the engine is away, it may be all
     // that tells of the container's end.
@@ -306,6 +361,13 @@ Problems FollowedContainers::problems() const {
             {.name = "container_engine_away",
              .text = "its containers are not followed: " + engine_fault_,
              .next_here = "systemctl status " + engine_command() + ".socket roster-host"});
+    if (!held_.empty())
+        all.push_back(
+            {.name = "source_shrunk",
+             .text = "its engine suddenly lists far fewer containers. The missing ones, such as " +
+                     *held_.begin() + ", are held while they accept connections",
+             .about = "containers",
+             .next_here = engine_command() + " ps"});
     if (!engine_refusal_.empty())
         all.push_back({.name = "container_unreadable",
                        .text = "its engine does not describe " + engine_refusal_,

@@ -7,7 +7,10 @@
 // Holds:   an order is given only for a change. A service passes only after a probe of its port;
 //          until the first result it stays as it was, so a restart of the agent changes nothing.
 //          Probes go on for as long as the container is well. An id belongs to one container.
+//          If a complete list lacks too many services, they stay without their roles while they accept
+//          connections.
 
+#include "agent/base/config/settings/guard.hpp"
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
@@ -60,7 +63,9 @@ public:
     static constexpr std::int64_t restarts_within_ms = 2'000;
     static constexpr std::int64_t stops_within_ms = 300'000;  // then it has ignored the signal
 
-    explicit FollowedContainers(DeclarationRules rules) : rules_(std::move(rules)) {}
+    explicit FollowedContainers(DeclarationRules rules,
+                                config::GuardConfig guard = {.hold_max = {}})
+        : rules_(std::move(rules)), guard_(guard) {}
 
     // Takes a service that a previous process of the agent has registered, without its checks.
     void restore(const ServiceDefinition& service, const CheckStatus& status);
@@ -97,11 +102,15 @@ private:
         std::uint64_t probe = 0;  // the number of the one in progress; 0: none
         bool is_registered = false;
         std::optional<CheckStatus> ordered;
+        int silences = 0;                // probes in a row without a reply
+        std::int64_t held_until_ms = 0;  // the engine no longer lists it; 0: it does
     };
 
     void put(const Container& container, std::int64_t now_ms);
     void remove(const std::string& id);
-    void remove_all_but(const std::vector<Container>& containers);
+    void remove_all_but(const std::vector<Container>& containers, std::int64_t now_ms);
+    void hold_missing(const std::set<std::string>& listed, std::int64_t now_ms);
+    void end_holds(std::int64_t now_ms);
     void review(Followed& followed, std::int64_t now_ms);
     void aim(Offer& offer, const Container& container) const;
     void note_faults(const Container& container,
@@ -114,6 +123,8 @@ private:
     [[nodiscard]] std::string engine_command() const;
 
     DeclarationRules rules_;
+    config::GuardConfig guard_;
+    std::set<std::string> held_;                  // ids of services
     std::map<std::string, Followed> containers_;  // by id
     std::map<std::string, Offer> offers_;         // by service id
     std::map<std::string, Problem> faults_;       // by container id

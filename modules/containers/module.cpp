@@ -34,7 +34,8 @@ void build_parts(const extension::Agent& agent) {
                                                                  agent.wall_clock_ms,
                                                                  agent.has_root_helper,
                                                                  agent.config.finds_address,
-                                                                 agent.config.dns.listen});
+                                                                 agent.config.dns.listen,
+                                                                 agent.config.guard});
 }
 
 }  // namespace

@@ -159,7 +159,7 @@ coord::Task<coord::Fallible> PodServices::list(Resource resource) {
         if (!next.empty()) continue;
         followed_.replace(resource, std::move(objects));
         progress_.at(resource).version = std::move(page.value->version);
-        progress_.at(resource).is_current = true;
+        progress_.at(resource).is_current = has_listed_ = true;
         pass_on();
         co_return coord::Fallible();
     }
@@ -219,7 +219,7 @@ void PodServices::pass_on() {
         has_failed = has_failed || progress.failures > 0;
     }
     if (!is_current) return node_.set_outdated(has_failed);
-    node_.take(followed_.take_changes());
+    node_.take(followed_.take_changes(), std::exchange(has_listed_, false));
     node_.set_current(server_);
 }
 

@@ -70,7 +70,8 @@ private:
     FollowedSlices followed_;
     sources::ExternalSource node_;
     std::map<Resource, Progress> progress_;
-    std::string server_;  // its host
+    std::string server_;       // its host
+    bool has_listed_ = false;  // since the changes were last passed on
     bool is_stopped_ = false;
 };
 

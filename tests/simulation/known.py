@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, LOST_WRITE, NO_ALERT, TWO_PRIMARIES, UNTRUE, Violation
+from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, NO_ALERT, TWO_PRIMARIES, UNTRUE, Violation
 
 
 class Known(NamedTuple):
@@ -12,14 +12,7 @@ class Known(NamedTuple):
 
 
 OUTAGES = {LONG_OUTAGE, LOST_REQUEST, GREEN_OUTAGE, NO_ALERT}
-STAYS_HELD = "An instance that was deregistered without the core, or after a backup that is restored, is held (issue 71)."
 KNOWN = [
-    Known("A source that suddenly lists nothing empties the answers, in silence (issue 71).", OUTAGES | {UNTRUE}, {"step:source_empty", "has source"}),
-    Known("A server that cannot reach the leader loses its instances and its answers go stale, though it reaches a third one (issue 71).",
-          OUTAGES | {UNTRUE}, {"servers apart"}),
-    Known(STAYS_HELD, {UNTRUE}, {"deregistered"}),
-    Known(STAYS_HELD, {FALSE_ALARM}, {"an instance was deregistered", "problem:service"}),
-    Known("A restore takes back later drains and their ends (issue 71).", {LOST_WRITE}, {"changed since a backup", "key:drain"}),
     Known("A site without power is only stale while one of its external instances answers (issue 72).", {LONG_OUTAGE}, {"event:site", "external instances"}),
     Known("A living site is lost behind a firewall that opens few ports, and each site uses its own instance (issue 72).", {UNTRUE},
           {"active site", "step:site_firewall"}),
@@ -34,9 +27,7 @@ KNOWN = [
 
 # The same issues name these faults too. They need neither systemd nor a real kernel, but no step causes them, or no rule notices them.
 UNDETECTED = [
-    "After a restore, instances that are younger than the backup leave the answers (issue 71).",
     "The instances of a server with a full disk stay in the answers when they fail or are drained (issue 71).",
-    "One entry of the tree can end all agents (issue 71).",
     "A site whose link is down ignores the --until of another site's drain (issue 72).",
     "`roster bridge remove` deletes the only instance of a host that has not moved (issue 72).",
     "`roster import consul --overwrite` brings deleted keys and tokens back (issue 72).",

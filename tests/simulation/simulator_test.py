@@ -132,6 +132,19 @@ class Mended(unittest.TestCase):
     def assert_told(self, story, words, times=1):
         self.assertEqual(sum(words in line for line in story), times, "\n".join(story))
 
+    def test_a_source_that_lists_nothing_takes_no_living_instance_away(self):
+        for source in ("containers", "kubernetes", "consul"):
+            with self.subTest(source):
+                self.assert_holds(make(("source_empty", 1, 25, 0), features=[source]), "problem source_shrunk")
+
+    def test_a_server_that_cannot_reach_the_leader_keeps_its_instances(self):
+        with mock.patch("faults.choose_pair", lambda turn: turn.site.servers[:2]):
+            self.assert_holds(make(("link_cut", 1, 35, 0), sites=((3, 3),), features=["invited"]), "problem server_cut_off")
+
+    @always("once")
+    def test_a_restore_ends_no_later_drain(self):
+        self.assert_holds(make(("restore", 1, 30, 0), ("drain", 3, 60, 0), sites=((3, 1),)), "command snapshot restore once", "command drain once")
+
     def test_a_host_that_imports_instances_can_join(self):
         self.assert_holds(make(features=["invited", "kubernetes", "consul"]))
 

@@ -32,15 +32,16 @@ class StandBys(BareHosts):
         ran = self.hosts[0].roster("servers", "--json", fails=None)
         return {server["Node"]: server["Agents"] for server in json.loads(ran.stdout)["Servers"]} if ran.returncode == 0 else {}
 
-    def await_places(self, what, are_right):
-        """Waits until the agents are in the right places, and the servers count them there, beside their own."""
+    def await_places(self, what, are_right, guests=0):
+        """Waits until the agents are in the right places, and the servers count them there, beside their own and so many of other servers."""
         def look():
             places = self.places()
             if None in places.values() or not are_right(places):
                 return None
             counts = self.counts()
             taken = list(places.values())
-            return places if all(counts.get(server.name) == 1 + taken.count(server) for server in taken) else None
+            surplus = [counts.get(server.name, 0) - 1 - taken.count(server) for server in set(taken)]
+            return places if min(surplus) >= 0 and sum(surplus) <= guests else None
         return eventually(what, look)
 
     def sessions(self):
@@ -102,7 +103,7 @@ class StandBys(BareHosts):
                   "lagging": (fill_disk, filler.unlink)}
         for name, (begin, end) in faults.items():
             begin()
-            self.await_places(f"only the agents of a stand-by that is {name} have moved", have_left)
+            self.await_places(f"only the agents of a stand-by that is {name} have moved", have_left, guests=name.startswith("cut off"))
             end()
             self.await_places(f"they are back after it was {name}", lambda places: places == homes)
 

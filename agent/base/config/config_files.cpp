@@ -29,6 +29,7 @@ constexpr std::array reloaded{"access_control",
                               "grant",
                               "http.allow",
                               "http.allow_register",
+                              "http.rate_limits",
                               "log",
                               "service",
                               "sink"};
@@ -136,7 +137,10 @@ std::vector<std::string> ConfigFiles::awaiting_restart() const {
             return one.is_reloaded && one.key == table;
         };
         return std::ranges::any_of(reloaded,
-                                   [&](auto one) { return one == table || one == key; }) ||
+                                   [&](auto one) {
+                                       return one == table || one == key ||
+                                              key.starts_with(std::string(one) + ".");
+                                   }) ||
                std::ranges::any_of(module_sections().present, is_of_module);
     });
     return keys;

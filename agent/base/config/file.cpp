@@ -62,6 +62,7 @@ void read_http(TableReader& in, Config& config) {
             http.clients_bytes_max,
             integer<std::size_t>(1 << 24, std::int64_t{1} << 40));
     in.take("service_metrics_max", http.service_metrics_max, integer<std::size_t>(0, 10'000));
+    in.take_map("rate_limits", http.rate_limits, integer<unsigned>(1, 1'000'000));
     in.take_map("response_headers", http.response_headers, text());
     in.take_list("names",
                  http.names,
@@ -78,6 +79,7 @@ void read_http(TableReader& in, Config& config) {
 
 void read_guard(TableReader& in, GuardConfig& guard) {
     in.take("share_percent", guard.share_percent, integer<unsigned>(1, 100));
+    in.take("floor", guard.floor_percent, integer<unsigned>(0, 100));
     in.take("hold_max", guard.hold_max, duration(milliseconds(0), std::chrono::hours(24)));
     in.finish();
 }
@@ -107,6 +109,7 @@ void read_catalog(TableReader& in, Config& config) {
                  catalog.always,
                  text_that(R"(a service's name, "prefix*" or "*")", is_service_pattern));
     in.take("keep", catalog.keep, duration(std::chrono::seconds(1), std::chrono::hours(24 * 30)));
+    in.take("key_bytes_max", catalog.key_bytes_max, integer<std::size_t>(0, std::size_t{1} << 40U));
     in.take("follow_max", catalog.follow_max, integer<std::size_t>(1, 50'000));
     in.take_list("servers",
                  catalog.servers,

@@ -18,16 +18,23 @@ struct QuarantineOptions {
 int list(const Console& console, const QuarantineOptions& options) {
     const auto reply = ApiClient(options.http_addr).get("/v1/roster/quarantine");
     const auto checks = read_objects(reply, [](const JsonReader& check) {
-        return Row{or_dash(check.text("CheckID")),
-                   or_dash(check.text("ServiceID")),
-                   std::to_string(check.number("Crashes"))};
+        const auto crashes = std::to_string(check.number("Crashes"));
+        if (!check.text("Entry").empty())
+            return Row{check.text("Entry"), check.text("Writer"), crashes, {}};
+        return Row{or_dash(check.text("CheckID")), or_dash(check.text("ServiceID")), crashes};
     });
     if (const auto* failure = std::get_if<ApiFailure>(&checks))
         return complain(console, "quarantine", *failure);
     if (options.json) return print_json(console, reply);
-    auto rows = std::get<std::vector<Row>>(checks);
-    rows.insert(rows.begin(), {"CHECK", "SERVICE", "CRASHES"});
-    console.out << (rows.size() == 1 ? "no checks are in quarantine\n" : format_table(rows));
+    std::vector<Row> of_checks{{"CHECK", "SERVICE", "CRASHES"}};
+    std::vector<Row> of_entries{{"ENTRY", "WRITTEN BY", "CRASHES"}};
+    for (const auto& row : std::get<std::vector<Row>>(checks))
+        (row.size() > of_checks.front().size() ? of_entries : of_checks)
+            .push_back({row[0], row[1], row[2]});
+    if (of_checks.size() > 1) console.out << format_table(of_checks);
+    if (of_entries.size() > 1) console.out << format_table(of_entries);
+    if (of_checks.size() == 1 && of_entries.size() == 1)
+        console.out << "no checks are in quarantine\n";
     return exit_ok;
 }
 
@@ -45,8 +52,8 @@ int restore(const Console& console, const QuarantineOptions& options) {
 }  // namespace
 
 void add_quarantine_command(CLI::App& app, Choice& choice) {
-    auto* command = app.add_subcommand(
-        "quarantine", "List checks that no longer run because they crashed the agent");
+    auto* command =
+        app.add_subcommand("quarantine", "List the checks and entries that have crashed the agent");
     const auto options = std::make_shared<QuarantineOptions>();
     command->add_flag("--json", options->json, "Print the API's JSON");
     add_http_addr(*command, options->http_addr);
@@ -56,9 +63,12 @@ void add_quarantine_command(CLI::App& app, Choice& choice) {
         choice.command = [options, &console = choice.console] { return list(console, *options); };
     });
 
-    auto* again = command->add_subcommand("restore", "Let a check run again");
+    auto* again =
+        command->add_subcommand("restore", "Let a check run again, or an entry be read again");
     const auto given = std::make_shared<QuarantineOptions>();
-    again->add_option("id", given->id, "The check's id")->type_name("ID")->required();
+    again->add_option("id", given->id, "The check's id, or the entry's path")
+        ->type_name("ID")
+        ->required();
     add_http_addr(*again, given->http_addr);
     again->callback([given, &choice] {
         choice.command = [given, &console = choice.console] { return restore(console, *given); };

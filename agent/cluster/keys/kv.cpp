@@ -1,11 +1,15 @@
 #include "agent/cluster/keys/kv.hpp"
 
 #include "agent/cluster/keys/kv_generations.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/recipe/update_znode.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+
 #include <algorithm>
 #include <cassert>
+#include <functional>
 #include <limits>
 #include <map>
 #include <set>
@@ -63,6 +67,7 @@ std::string kv_path(std::string_view key) {
 
 std::string encode(const KvEntry& entry) {
     assert(entry.session.size() <= std::numeric_limits<std::uint16_t>::max());
+    assert(entry.has_value());
     std::string out;
     out.reserve(header_bytes + entry.session.size() + entry.value.size());
     out += format_version;
@@ -89,12 +94,26 @@ Parsed<KvEntry> decode_kv(std::string_view znode) {
 }
 
 struct KvStore::State {
-    explicit State(coord::Client& of_agent)
-        : client(of_agent), cache(client, std::string(kv_root), 1, keys.callbacks()) {
+    State(coord::Client& of_agent, std::optional<std::size_t> bytes_max)
+        : client(of_agent),
+          cache(client,
+                std::string(kv_root),
+                1,
+                {.put = [this](const auto& znode) { put(znode); },
+                 .removed = [this](auto path, auto) { removed(path); },
+                 .settled = [this](auto zxid) { keys.publish(settled_at = zxid); }}) {
+        if (bytes_max) kept.emplace(*bytes_max);
+        trimming.start_asleep();
         keys.subscribe([this](const auto& step) { watch(*step); });
     }
 
     void watch(const KvPublication& step);
+    [[nodiscard]] std::size_t bytes_in_memory_of(std::string_view path) const;
+    Parsed<KvEntry> read(const std::string& key, const coord::CachedZnode& znode);
+    void put(const coord::CachedZnode& znode);
+    void removed(std::string_view path);
+    coord::Task<Result<void>> load_values(std::vector<std::shared_ptr<const KvEntry>> absent);
+    void trim();
 
     coord::Task<Result<coord::Zxid>> write(const std::string& key, KvEntry entry, const Note& note);
     coord::Task<Result<coord::Zxid>>
@@ -122,11 +141,20 @@ struct KvStore::State {
     coord::Owner owner;
     coord::MetricSet metrics;
     coord::Gauge size{metrics, "roster_kv_entries", "Keys in the key-value store."};
+    coord::Gauge in_memory{
+        metrics, "roster_kv_value_bytes", "Bytes of the values that this agent has in memory."};
     coord::SkippedZnodes malformed{"agent.kv",
                                    metrics,
                                    "roster_kv_malformed_total",
                                    "Znodes below /roster/kv that are not valid entries."};
-    coord::Mirror<KvEntry> keys{{.read = read_entry, .malformed = malformed}};
+    coord::Mirror<KvEntry> keys{
+        {.read = std::bind_front(&State::read, this), .malformed = malformed}};
+    std::optional<KeptValues> kept;  // nothing: all
+    std::optional<bool> keeps_next;  // decides instead, while a value is loaded or dropped
+    std::size_t value_bytes = 0;     // in memory
+    std::size_t all_bytes = 0;
+    coord::Zxid settled_at{};
+    coord::Loop trimming{client.io(), "trim values", {}, [this] { trim(); }};
     coord::TreeCache cache;
     std::map<std::string, std::set<std::string>> locked;  // keys, by session
     std::int32_t root_version = -1;                       // at which `keys` has all locks
@@ -134,7 +162,10 @@ struct KvStore::State {
 
 void KvStore::State::watch(const KvPublication& step) {
     size.set(keys.entries().size());
+    in_memory.set(value_bytes);
     for (const auto& [before, after] : step.changes) {
+        if (after) all_bytes += after->key.size() + after->size();
+        if (before) all_bytes -= before->key.size() + before->size();
         if (before && !before->session.empty()) {
             const auto held = locked.find(before->session);
             held->second.erase(before->key);
@@ -142,6 +173,90 @@ void KvStore::State::watch(const KvPublication& step) {
         }
         if (after && !after->session.empty()) locked[after->session].insert(after->key);
     }
+}
+
+// ---- values
+
+std::size_t KvStore::State::bytes_in_memory_of(std::string_view path) const {
+    const auto entry = keys.find(read_component(coord::node_name(path)).value_or(""));
+    return entry ? entry->value.size() : 0;
+}
+
+Parsed<KvEntry> KvStore::State::read(const std::string& key, const coord::CachedZnode& znode) {
+    auto read = read_entry(key, znode);
+    if (!read.value) return read;
+    auto& value = read.value->value;
+    if (kept && !keeps_next.value_or(kept->keeps(key, value_bytes + value.size()))) {
+        read.value->absent_bytes = static_cast<std::uint32_t>(value.size());
+        std::string().swap(value);
+    }
+    value_bytes += value.size();
+    return read;
+}
+
+void KvStore::State::put(const coord::CachedZnode& znode) {
+    value_bytes -= bytes_in_memory_of(znode.path);
+    keys.put(znode);
+}
+
+void KvStore::State::removed(std::string_view path) {
+    value_bytes -= bytes_in_memory_of(path);
+    keys.removed(path);
+}
+
+// A value that has changed meanwhile comes with its change.
+coord::Task<Result<void>>
+KvStore::State::load_values(std::vector<std::shared_ptr<const KvEntry>> absent) {
+    constexpr std::size_t batch_bytes_max = std::size_t{4} << 20U;  // A reply has 16 MiB at most.
+    for (auto next = absent.begin(); next != absent.end();) {
+        if (client.state() != coord::SessionState::connected) co_return Errc::connection_loss;
+        std::vector<std::string> paths;
+        const auto first = next;
+        for (std::size_t bytes = 0; next != absent.end() && bytes < batch_bytes_max; ++next) {
+            bytes += (*next)->size();
+            paths.push_back(kv_path((*next)->key));
+        }
+        auto found = co_await client.get_data_of(paths);
+        if (!found) co_return found.error();
+        auto entry = first;
+        for (auto& znode : *found) {
+            const auto now = keys.find((*entry++)->key);
+            if (!znode || !now || now->modify_index != to_index(znode->stat.mzxid)) continue;
+            keeps_next = true;
+            put({kv_path(now->key), std::move(znode->data), znode->stat});
+            keeps_next.reset();
+        }
+    }
+    if (kept && kept->is_over(value_bytes)) trimming.wake_after(kv_view_patience);
+    const auto reached = co_await cache.reached(client.last_zxid(), kv_view_patience);
+    // Otherwise a step is being read, and publishes the values with its own changes.
+    while (reached && !keys.is_published() && !cache.idle() &&
+           client.state() == coord::SessionState::connected) {
+        boost::asio::steady_timer pause(client.io(), std::chrono::milliseconds(1));
+        co_await pause.async_wait(coord::use_tuple);
+    }
+    if (reached && !keys.is_published() && cache.idle()) keys.publish(settled_at);
+    co_return reached;
+}
+
+// Drops values that a large read has brought. The largest go first, so most keys keep theirs.
+void KvStore::State::trim() {
+    if (!kept) return;
+    std::vector<std::shared_ptr<const KvEntry>> all;
+    for (const auto& [key, entry] : keys.entries())
+        if (!entry->value.empty()) all.push_back(entry);
+    std::ranges::sort(all, std::greater(), [](const auto& entry) { return entry->value.size(); });
+    keeps_next = false;
+    for (const auto& entry : all) {
+        if (!kept->is_over(value_bytes + KeptValues::asked_bytes_max / 4)) break;
+        coord::Stat stat;
+        stat.czxid = coord::Zxid{static_cast<std::int64_t>(entry->create_index)};
+        stat.mzxid = coord::Zxid{static_cast<std::int64_t>(entry->modify_index)};
+        stat.version = entry->version;
+        put({kv_path(entry->key), encode(*entry), stat});
+    }
+    keeps_next.reset();
+    if (cache.idle()) keys.publish(settled_at);
 }
 
 // ---- writes
@@ -305,12 +420,37 @@ coord::Task<Result<void>> KvStore::State::remove_all(std::vector<std::string> pa
 
 // ---- public functions
 
-KvStore::KvStore(coord::Client& client) : state_(std::make_shared<State>(client)) {}
+KvStore::KvStore(coord::Client& client, std::optional<std::size_t> bytes_max)
+    : state_(std::make_shared<State>(client, bytes_max)) {}
 KvStore::~KvStore() { stop(); }
 
 void KvStore::subscribe(KvSubscriber subscriber) { state_->keys.subscribe(std::move(subscriber)); }
 void KvStore::start() { state_->cache.start(); }
-void KvStore::stop() { state_->cache.stop(); }
+void KvStore::stop() {
+    state_->trimming.stop();
+    state_->cache.stop();
+}
+
+bool KvStore::is_bounded() const { return state_->kept.has_value(); }
+std::size_t KvStore::bytes() const { return state_->all_bytes; }
+
+coord::Task<Result<void>> KvStore::load(KeyRange range) {
+    const auto state = state_;
+    if (!state->kept || range.key.size() > kv_key_bytes_max) co_return Result<void>();
+    std::vector<std::shared_ptr<const KvEntry>> absent;
+    std::size_t bytes = 0;
+    const auto& keys = state->keys.entries();
+    for (auto at = keys.lower_bound(range.key); at != keys.end() && range.has(at->first); ++at) {
+        bytes += at->second->size();
+        if (!at->second->has_value()) absent.push_back(at->second);
+    }
+    if (bytes > kv_loaded_bytes_max && !absent.empty()) co_return Errc::quota_exceeded;
+    state->kept->ask(range);
+    if (absent.empty() && state->keys.is_published()) co_return Result<void>();
+    if (state->client.state() != coord::SessionState::connected)
+        co_return absent.empty() ? Result<void>() : Result<void>(Errc::connection_loss);
+    co_return co_await state->load_values(std::move(absent));
+}
 
 coord::Task<Result<bool>> KvStore::put(std::string key,
                                        std::string value,

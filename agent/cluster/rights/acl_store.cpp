@@ -47,22 +47,26 @@ void log_invalid_rules(const json::object& item) {
                fault);
 }
 
-coord::Parsed<AclItem> read_item(const std::string& name, const coord::CachedZnode& znode) {
+coord::Parsed<AclItem>
+read_item(coord::SkippedZnodes& skipped, const std::string& name, const coord::CachedZnode& znode) {
     const auto has_name = [&](auto kind) { return name.starts_with(kind); };
     const auto* const kind = std::find_if(kind_names.begin(), kind_names.end(), has_name);
     if (kind == kind_names.end()) return {};
     boost::system::error_code malformed;
     const bool is_small = znode.data.size() <= acl_item_bytes_max;
     auto value = is_small ? json::parse(znode.data, malformed) : json::value();
-    if (malformed || !value.is_object()) return {{}, "not a JSON object"};
+    const auto id = name.substr(kind->size());
+    if (malformed || !value.is_object()) {
+        if (!znode.is_withheld) skipped.add(znode.path, "not a JSON object");
+        // Only a token is safely left out, unless it is the last one.
+        if (kind == kind_names.begin() && !znode.is_withheld) return {};
+        value = {{"ID", id}, {"Name", id}, {unreadable_field, true}};
+    }
     auto& fields = value.get_object();
     log_invalid_rules(fields);
     fields["CreateIndex"] = static_cast<std::int64_t>(znode.stat.czxid);
     fields["ModifyIndex"] = static_cast<std::int64_t>(znode.stat.mzxid);
-    return {AclItem{static_cast<AclKind>(kind - kind_names.begin()),
-                    name.substr(kind->size()),
-                    std::move(fields)},
-            {}};
+    return {AclItem{static_cast<AclKind>(kind - kind_names.begin()), id, std::move(fields)}, {}};
 }
 
 }  // namespace
@@ -87,8 +91,9 @@ struct AclStore::State {
                                  metrics,
                                  "roster_acl_malformed_total",
                                  "Znodes below /roster/acl that are not valid, or too many."};
-    coord::Mirror<AclItem> items{
-        {.read = read_item, .malformed = skipped, .entries_max = acl_items_max}};
+    coord::Mirror<AclItem> items{{.read = std::bind_front(read_item, std::ref(skipped)),
+                                  .malformed = skipped,
+                                  .entries_max = acl_items_max}};
     coord::TreeCache cache;
 };
 

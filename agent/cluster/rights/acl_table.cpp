@@ -68,6 +68,7 @@ public:
         for (const auto& [id, policy] : table.policies) {
             if (!is_for(table.datacenter, policy)) continue;
             auto parsed = parse_policy(text_in(policy, "Rules"), PolicyOrigin::stored);
+            if (policy.contains(unreadable_field)) parsed.error = "it cannot be read";
             policies_.emplace(id, std::move(parsed));
         }
         policies_.insert_or_assign(std::string(management_policy),
@@ -86,10 +87,14 @@ public:
         auto rules = std::make_shared<Rules>();
         std::set<std::string> policies;
         add(token, *rules, policies);
+        bool is_unreadable = token.contains(unreadable_field);
         each_object(token, "Roles", [&](const json::object& link) {
             const auto role = table_.roles.find(std::string(text_in(link, "ID")));
-            if (role != table_.roles.end()) add(role->second, *rules, policies);
+            if (role == table_.roles.end()) return;
+            is_unreadable = is_unreadable || role->second.contains(unreadable_field);
+            add(role->second, *rules, policies);
         });
+        if (is_unreadable) return nullptr;
         for (const auto& id : policies) {
             const auto policy = policies_.find(id);
             if (policy == policies_.end()) continue;

@@ -27,6 +27,9 @@ namespace agent::rights {
 inline constexpr std::string_view management_policy = "00000000-0000-0000-0000-000000000001";
 inline constexpr std::string_view anonymous_token = "00000000-0000-0000-0000-000000000002";
 
+// A field of an item whose znode cannot be read. Its tokens have no rights: it may deny what others allow.
+inline constexpr const char* unreadable_field = "Unreadable";
+
 struct AclToken {
     std::string accessor;
     std::shared_ptr<const Rules> rules;

@@ -104,8 +104,10 @@ bool is_within(const std::string& prefix, const std::string& text) {
 
 Permissions::Permissions(config::AccessControl access_control,
                          const std::vector<config::Grant>& grants,
-                         std::uint32_t own_user)
-    : access_control_(access_control),
+                         std::uint32_t own_user,
+                         std::map<std::string, unsigned> rate_limits)
+    : rate_limits_(std::move(rate_limits)),
+      access_control_(access_control),
       own_user_(own_user),
       everything_(std::make_shared<const Rules>(Rules::everything())),
       members_(std::make_shared<const Rules>(rules_of(std::vector<config::Right>{

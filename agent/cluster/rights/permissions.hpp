@@ -19,6 +19,7 @@
 #include "coord/base/fault.hpp"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -30,8 +31,10 @@ public:
     // Looks up the users. Ignores a grant to a user that does not exist, with a warning.
     Permissions(config::AccessControl access_control,
                 const std::vector<config::Grant>& grants,
-                std::uint32_t own_user);
+                std::uint32_t own_user,
+                std::map<std::string, unsigned> rate_limits = {});
 
+    [[nodiscard]] const auto& rate_limits() const { return rate_limits_; }  // see HttpConfig
     [[nodiscard]] config::AccessControl access_control() const { return access_control_; }
     // If the caller's place is unknown, returns only the rights that it has in every place.
     [[nodiscard]] std::shared_ptr<const Rules> of(const host::Caller& caller) const;
@@ -48,6 +51,7 @@ private:
     };
     [[nodiscard]] static bool is_for(const Granted& grant, const host::Caller& caller);
 
+    std::map<std::string, unsigned> rate_limits_;
     config::AccessControl access_control_;
     std::uint32_t own_user_;
     std::shared_ptr<const Rules> everything_;

@@ -11,6 +11,10 @@ void AgentlessDrains::put(const std::string& node, const coord::CachedZnode& zno
     host.modified_ms = znode.stat.mtime;
 }
 
+void AgentlessDrains::assume(const std::string& node, registry::Drained drained) {
+    hosts_.try_emplace(node, Host{registry::drained_path(node), {}, std::move(drained)});
+}
+
 void AgentlessDrains::forget(const std::string& node) { hosts_.erase(node); }
 
 void AgentlessDrains::read(Host& host) {

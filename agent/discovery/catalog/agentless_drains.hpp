@@ -25,6 +25,8 @@ public:
     explicit AgentlessDrains(coord::SkippedZnodes& skipped) : skipped_(skipped) {}
 
     void put(const std::string& node, const coord::CachedZnode& znode);
+    // For a list that is withheld.
+    void assume(const std::string& node, registry::Drained drained);
     void forget(const std::string& node);
     // Sets or clears the instance's drain, unless the system that it comes from drains it.
     // `is_changed`: the drains on its host may have changed.

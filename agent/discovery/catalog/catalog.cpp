@@ -1,8 +1,8 @@
 #include "agent/discovery/catalog/catalog.hpp"
 
-#include "agent/base/host/prober.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/chosen_part.hpp"
+#include "agent/discovery/catalog/guard_probes.hpp"
 #include "agent/discovery/catalog/site_caches.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
@@ -17,6 +17,7 @@
 #include <cassert>
 #include <malloc.h>
 #include <random>
+#include <set>
 #include <utility>
 
 namespace agent::catalog {
@@ -25,7 +26,6 @@ namespace {
 
 using std::chrono_literals::operator""ms;
 
-constexpr auto guard_interval = 250ms;
 constexpr auto lasting_within = 500ms;
 constexpr auto half_patience = 1000ms;
 
@@ -43,23 +43,34 @@ struct Catalog::State : std::enable_shared_from_this<State> {
           services(client,
                    std::string(services_root),
                    2,
-                   {.put = [this](const auto& znode) { tree.put_below_services(znode); },
+                   {.put =
+                        [this](const auto& znode) {
+                            note_withheld(znode.path, znode.is_withheld);
+                            tree.put_below_services(znode);
+                        },
                     .removed =
                         [this](auto path, auto zxid) {
+                            note_withheld(path, false);
                             tree.removed_below_services(path, zxid);
                             removed_at = std::max(removed_at, zxid);
                         },
                     .settled = [this](auto zxid) { settled(services_at = zxid); },
                     .listed = [this](auto children) { take_names(std::move(children)); },
                     .named = [this](auto child, bool exists) { chosen->named(child, exists); },
-                    .has_read = [this](auto child) { chosen->service_read(child); }},
+                    .has_read = [this](auto child) { chosen->service_read(child); },
+                    .has_read_all = [this](auto zxid) { tree.has_read_services(zxid); }},
                    options.follows_all ? Following::everything : Following::chosen_and_names),
           nodes(client,
                 std::string(nodes_root),
                 1,
-                {.put = [this](const auto& znode) { tree.put_node(znode); },
+                {.put =
+                     [this](const auto& znode) {
+                         note_withheld(znode.path, znode.is_withheld);
+                         tree.put_node(znode);
+                     },
                  .removed =
                      [this](auto path, auto zxid) {
+                         note_withheld(path, false);
                          tree.removed_node(path, zxid);
                          removed_at = std::max(removed_at, zxid);
                      },
@@ -77,7 +88,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                  [this](const auto& name) { return chosen && chosen->is_unread(name); }}),
           of_sites(client, views, options.follows_all, chosen, [this] { sites_settled(); }),
           held_back(io) {
-        for (auto* loop : {&settling, &failing_back, &guarding}) loop->start_asleep();
+        for (auto* loop : {&settling, &failing_back}) loop->start_asleep();
         if (!options.follows_all) choose_part(options);
         tree.subscribe([this](const auto& here) { show(views.merge(here, Clock::now())); });
     }
@@ -99,6 +110,13 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                               [this](auto names) { views.set_directory(std::move(names)); }},
             options.services_max);
         tree.subscribe([this](const auto& publication) { chosen->published(*publication); });
+    }
+
+    void note_withheld(std::string_view path, bool is_withheld) {
+        if (is_withheld)
+            withheld.emplace(path);
+        else if (!withheld.empty())
+            withheld.erase(std::string(path));
     }
 
     // A listing takes several times the memory of the directory that remains of it.
@@ -157,7 +175,8 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         show(views.take_changes(Clock::now()));
         for (auto& path : tree.take_endangered())
             coord::spawn(io, "lasting list", make_lasting(shared_from_this(), std::move(path)));
-        if (!tree.guard().is_idle()) guarding.wake();
+        guarding.wake();
+        testing_floor.wake();
     }
 
     // All agents notice this at once. After random delays the first one does it, and most others
@@ -167,23 +186,6 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         co_await turn.async_wait(coord::use_tuple);
         if (self->is_stopped || !co_await coord::make_lasting(self->client, path)) co_return;
         coord::logger("agent.catalog").info("list of instances made lasting path={}", path);
-    }
-
-    void watch_losses() {
-        auto& guard = tree.guard();
-        for (auto& probe : guard.take_due(Clock::now()))
-            coord::spawn(io, "guard probe", try_connection(shared_from_this(), std::move(probe)));
-        if (guard.has_changed()) settled(told);
-        if (!guard.is_idle()) guarding.wake();
-    }
-    static coord::Task<void> try_connection(std::shared_ptr<State> self, Guard::Probe probe) {
-        const host::PortTest test{probe.to, Guard::probe_timeout};
-        host::PortResult tried;
-        if (self->prober != nullptr && !self->is_stopped) tried = co_await self->prober->test(test);
-        if (self->is_stopped) co_return;
-        auto& guard = self->tree.guard();
-        guard.report(probe, tried.answer == host::PortAnswer::open, Clock::now());
-        if (guard.has_changed()) self->settled(self->told);
     }
 
     // Completes once all caches have reported everything up to `zxid`.
@@ -216,7 +218,8 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     SiteViews views;
     SiteCaches of_sites;
     std::vector<CatalogSubscriber> subscribers_of_all_sites;
-    bool has_read_all = false;  // once
+    std::set<std::string> withheld;  // paths
+    bool has_read_all = false;       // once
     // The zxids up to which the caches have reported, and that of the newest removal.
     coord::Zxid services_at{};
     coord::Zxid nodes_at{};
@@ -230,7 +233,12 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     coord::Loop settling{io, "settle", {}, [this] { settled(told); }};
     coord::Loop failing_back{
         io, "fail back", {}, [this] { show(views.take_changes(Clock::now())); }};
-    coord::Loop guarding{io, "guard", {.pace = guard_interval}, [this] { watch_losses(); }};
+    GuardProbes guarding{io,
+                         prober,
+                         tree.guard(),
+                         [this] { settled(told); },
+                         std::bind_front(&CatalogTree::is_agent_back, &tree)};
+    GuardProbes testing_floor{io, prober, tree.floor_tests(), [this] { settled(told); }};
 };
 
 Catalog::Catalog(coord::Client& client, const CatalogOptions& options)
@@ -273,12 +281,21 @@ void Catalog::stop() {
     state_->is_held_back = false;
     state_->held_back.cancel();
     state_->is_stopped = true;
-    for (auto* loop : {&state_->settling, &state_->failing_back, &state_->guarding}) loop->stop();
+    for (auto* loop : {&state_->settling, &state_->failing_back}) loop->stop();
+    for (auto* probes : {&state_->guarding, &state_->testing_floor}) probes->stop();
 }
 
 void Catalog::set_connected(bool connected) {
     assert(state_->owner.here());
     if (!state_->is_stopped) state_->tree.set_connected(connected);
+}
+
+const CatalogOptions& Catalog::options() const { return state_->tree.options(); }
+
+bool Catalog::withholds_entry_of(std::string_view node) const {
+    return std::ranges::any_of(state_->withheld, [&](const std::string& path) {
+        return path == node_path(node) || path.ends_with(instance_name("", node));
+    });
 }
 
 ChosenPart* Catalog::chosen() const { return state_->chosen ? &*state_->chosen : nullptr; }

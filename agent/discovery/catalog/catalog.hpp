@@ -50,6 +50,7 @@ public:
     // Call it with every state of the client's session. A change is published.
     void set_connected(bool connected);
 
+    [[nodiscard]] const CatalogOptions& options() const;
     // Chooses what to follow. Null if the catalog follows all.
     [[nodiscard]] ChosenPart* chosen() const;
 
@@ -67,6 +68,8 @@ public:
     // Not a held one. It takes time for the services of the node.
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
                                                             std::string_view id) const;
+    // Whether it cannot read the znode of this node, or of one of its instances: see CachedZnode.
+    [[nodiscard]] bool withholds_entry_of(std::string_view node) const;
     // With its instances in other sites, if it has any.
     [[nodiscard]] std::shared_ptr<const ServiceView> find_whole(std::string_view name) const;
     [[nodiscard]] std::shared_ptr<const sites::Sites> sites() const;  // see Publication

@@ -5,6 +5,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
+#include "coord/proto/zxid_jump.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -102,6 +103,7 @@ Parsed<NodeView> read_node_view(const std::string& name, const coord::CachedZnod
 CatalogTree::CatalogTree(CatalogOptions options)
     : options_(std::move(options)),
       guard_(options_.guard),
+      floor_(options_.guard.floor_percent),
       nodes_({.read = read_node_view,
               .malformed = skipped_,
               .entries_max = options_.nodes_max,
@@ -127,9 +129,14 @@ void CatalogTree::put_instance(const std::string& service, const coord::CachedZn
     auto read = decode_instance(znode.data);
     auto& touched = touch(service, to_index(znode.stat.mzxid));
     touched.is_registered = true;
+    if (restored_ && znode.comes_soon) {
+        awaited_.emplace(std::pair(service, name), to_index(znode.stat.mzxid));
+        return;
+    }
     auto& change = touched.changes[name];
     if (!read.value) {
         change.reset();
+        if (znode.is_withheld) return;
         return skipped_.add(znode.path, read.error);
     }
     skipped_.forget(znode.path);
@@ -140,6 +147,10 @@ void CatalogTree::put_instance(const std::string& service, const coord::CachedZn
                           .modify_index = to_index(znode.stat.mzxid),
                           .since_ms = znode.stat.mtime};
     change->is_starting = !read.value->external && change->record.health() == Health::critical;
+}
+
+void CatalogTree::has_read_services(coord::Zxid zxid) {
+    was_restored_ = coord::was_restored(std::exchange(read_at_, zxid), zxid) || was_restored_;
 }
 
 void CatalogTree::removed_below_services(std::string_view path, coord::Zxid zxid) {
@@ -191,8 +202,24 @@ std::vector<InstanceView> CatalogTree::take_gone_of_assumed(Service& service) {
 
 std::vector<InstanceView> CatalogTree::keep_lost(Service& service, std::vector<InstanceView> gone) {
     if (std::exchange(service.is_dropped, false)) return {};
-    std::erase_if(gone, [this](const auto& instance) { return !is_lost(instance); });
+    if (!was_restored_) {
+        std::erase_if(gone, [this](const auto& instance) { return !is_lost(instance); });
+        return gone;
+    }
+    std::erase_if(gone, [this](const InstanceView& instance) {
+        return is_outdated_ || instance.record.znode().starts_with('@') ||
+               drains_.has(instance.record);
+    });
+    for (auto& instance : gone) instance = as_missing(std::move(instance));
     return gone;
+}
+
+// An agent that has lost its data directory has another id, and knows nothing of the instance.
+bool CatalogTree::is_agent_back(const InstanceView& instance) const {
+    const auto node = find_node(instance.record.node());
+    return connected_ && !instance.record.external() && has_agent(node.get()) &&
+           node->create_index > instance.create_index && instance.node &&
+           instance.node->record.id == node->record.id;
 }
 
 void CatalogTree::drop_service(const std::string& name) {
@@ -220,8 +247,26 @@ void CatalogTree::removed_node(std::string_view path, coord::Zxid zxid) {
 void CatalogTree::put_drained(const coord::CachedZnode& znode) {
     const auto node = read_component(coord::node_name(znode.path));
     if (!node) return skipped_.add(znode.path, not_ours);
+    if (znode.is_withheld) return drains_.assume(*node, list_drains(*node));
     drains_.put(*node, znode);
+    guard_.release_if([&](const InstanceView& instance) {
+        return instance.record.node() == *node && drains_.has(instance.record);
+    });
     change_drains(*node, to_index(znode.stat.mzxid));
+}
+
+// Returns the drains that the published views have on this host.
+registry::Drained CatalogTree::list_drains(const std::string& node) const {
+    registry::Drained drained;
+    const auto services = services_of_node_.find(node);
+    if (services == services_of_node_.end()) return drained;
+    for (const auto* service : services->second) {
+        for (const auto& instance : instances_of(find_service(*service).get()).on_node(node)) {
+            drained.set(std::string(instance.record.id()), instance.record.drain());
+            if (instance.node) drained.host = instance.node->record.drain;
+        }
+    }
+    return drained;
 }
 
 void CatalogTree::removed_drained(std::string_view path, coord::Zxid zxid) {
@@ -315,6 +360,7 @@ std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& save
     service_count_.set(services_.size());
     node_count_.set(nodes_.entries().size());
     index_ = publication->index = saved.index;
+    read_at_ = coord::Zxid{static_cast<std::int64_t>(saved.index)};
     published_index_.set(index_);
     synced_ = restored_ = publication->synced = true;
     publication->directory = directory_;
@@ -349,14 +395,29 @@ void CatalogTree::save(SavedCatalog& to) const {
     to.directory = directory_;
 }
 
+// Its znode has changed, but cannot be read yet. It may have lost its role, or have been drained.
+InstanceView CatalogTree::as_outdated(const InstanceView& saved) {
+    auto instance = as_missing(saved);
+    instance.hold = Hold::none;
+    drains_.apply(instance, false);
+    return instance;
+}
+
 // The first full read has reported everything that exists: the rest is gone.
 void CatalogTree::forget_unconfirmed(coord::Zxid zxid) {
     for (const auto& name : std::exchange(unconfirmed_, {})) forget_service(name, zxid);
     for (auto& [name, service] : services_) {
         if (!service.view) continue;
-        for (const auto& instance : service.view->instances)
-            service.changes.try_emplace(std::string(instance.record.znode()));
+        for (const auto& instance : service.view->instances) {
+            std::string znode(instance.record.znode());
+            const auto awaited = awaited_.find({name, znode});
+            if (awaited == awaited_.end())
+                service.changes.try_emplace(std::move(znode));
+            else if (awaited->second != instance.modify_index)
+                service.changes.try_emplace(std::move(znode), as_outdated(instance));
+        }
     }
+    awaited_.clear();
     // `index_` may already be newer than `zxid`, from changes made during the read.
     const auto saved = static_cast<std::int64_t>(published_index_.value());
     if (saved <= static_cast<std::int64_t>(zxid)) return;
@@ -380,20 +441,23 @@ void CatalogTree::settled(coord::Zxid zxid,
     auto nodes = take_nodes(zxid);
     if (std::exchange(restored_, false)) forget_unconfirmed(zxid);
     for (const auto& service : guard_.take_changed()) touch(service, {});
+    for (const auto& service : floor_.tests().take_changed())
+        if (services_.contains(service)) touch(service, {});
     const bool changed = std::exchange(is_directory_new_, false) || !changed_services_.empty() ||
                          !changed_nodes_.empty();
     changed_at_ = to_index(changed_at);
     exact_ = exact;
     // A pending change may turn out to change nothing. Then the state has become exact: publish
     // that.
+    was_restored_ = was_restored_ && changed;
     if (!first && !changed && !exact_) return;
     if (first || changed) index_ = std::max(index_, to_index(zxid));
     published_index_.set(index_);
     auto publication = std::make_shared<Publication>();
     take_changes(*publication, now);
     publication->nodes = std::move(nodes);
-    exact_ = exact && !guard_.is_holding();
-    is_outdated_ = false;
+    exact_ = exact && !guard_.is_holding() && !floor_.tests().is_holding();
+    is_outdated_ = was_restored_ = false;
     publish(std::move(publication));
 }
 
@@ -435,7 +499,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     auto gone = take_gone_of_assumed(service);
     Edit edit;
     for (const auto& instance : before.held()) edit.goes.push_back(&instance);
-    if (service.has_listed) remove_listed(name, before, edit);
+    if (service.has_listed) remove_listed(name, before, edit, gone);
     renew_changed_nodes(service, edit);
     for (auto& [znode, change] : service.changes) {
         if (change) attach_node(*change);
@@ -467,6 +531,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     if (service.has_listed) living = living.changed({}, std::move(listed));
     auto held = guard_.apply(name, living, before, keep_lost(service, std::move(gone)), now);
     if (!held.empty()) living = living.changed({}, std::move(held));
+    living = floor_.apply(name, std::move(living), before, now);
     return service.view = std::make_shared<const ServiceView>(
                ServiceView{name, service.index, std::move(living)});
 }
@@ -503,11 +568,16 @@ void CatalogTree::renew_changed_nodes(Service& service, Edit& edit) {
 }
 
 // Any registered instance may replace a listed one, so the list is applied anew.
-void CatalogTree::remove_listed(const std::string& name, const Instances& before, Edit& edit) {
+void CatalogTree::remove_listed(const std::string& name,
+                                const Instances& before,
+                                Edit& edit,
+                                std::vector<InstanceView>& gone) {
     for (const auto& instance : before) {
         if (instance.hold != Hold::none || !ListedInstances::is_listed(instance)) continue;
         count_out(name, instance);
         edit.goes.push_back(&instance);
+        if (was_restored_)
+            gone.push_back(instance);  // The guard forgets those that are still there.
     }
 }
 
@@ -552,6 +622,8 @@ void CatalogTree::attach_node(InstanceView& instance) {
     auto node = find_node(instance.record.node());
     if (instance.record.external() && !has_agent(node.get()))
         drains_.apply(instance, changed_drains_.contains(instance.record.node()));
+    else if (!node)  // Its znode may be unreadable, and has the drain of the host.
+        drains_.apply(instance, false);
     attach(instance, std::move(node));
 }
 

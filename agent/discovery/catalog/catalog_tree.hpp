@@ -7,6 +7,7 @@
 // Holds:   see catalog.hpp.
 
 #include "agent/discovery/catalog/agentless_drains.hpp"
+#include "agent/discovery/catalog/floor.hpp"
 #include "agent/discovery/catalog/guard.hpp"
 #include "agent/discovery/catalog/listed_instances.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"
@@ -42,6 +43,8 @@ public:
     // /roster/drained.
     void put_below_services(const coord::CachedZnode& znode);
     void removed_below_services(std::string_view path, coord::Zxid zxid);
+    // Call it before the removals that a full read of /services has found.
+    void has_read_services(coord::Zxid zxid);
     void put_node(const coord::CachedZnode& znode) { nodes_.put(znode); }
     void removed_node(std::string_view path, coord::Zxid zxid);
     void put_drained(const coord::CachedZnode& znode);
@@ -52,8 +55,11 @@ public:
     // Returns the znodes of services that the ensemble will soon remove together with a list of
     // instances. Each is returned once.
     std::vector<std::string> take_endangered() { return std::exchange(endangered_, {}); }
-    // The next settled() publishes its changes.
+    // The next settled() publishes their changes.
     Guard& guard() { return guard_; }
+    Guard& floor_tests() { return floor_.tests(); }
+    // Whether the agent that had registered a held instance is there again, with its data.
+    [[nodiscard]] bool is_agent_back(const InstanceView& instance) const;
     void set_connected(bool connected);
 
     // For a catalog that follows only a part: see ChosenPart.
@@ -78,6 +84,7 @@ public:
     std::shared_ptr<const Publication> restore(const SavedCatalog& saved, std::int64_t now_ms);
     void save(SavedCatalog& to) const;  // as published last
 
+    [[nodiscard]] const CatalogOptions& options() const { return options_; }
     [[nodiscard]] bool synced() const { return synced_; }
     [[nodiscard]] CatalogIndex index() const { return index_; }
     // Publication::changed_at, if nothing has changed since and that was exact.
@@ -126,6 +133,7 @@ private:
     void touch_services_of(std::string_view node, CatalogIndex at);
     [[nodiscard]] bool has_room(const std::string& service, std::size_t size, std::size_t max);
 
+    [[nodiscard]] InstanceView as_outdated(const InstanceView& saved);
     void forget_unconfirmed(coord::Zxid zxid);
     void take_changes(Publication& publication, Guard::TimePoint now);
     void publish(std::shared_ptr<Publication> publication);
@@ -137,11 +145,15 @@ private:
     static void note_name(Service& service, const InstanceView& instance);
     static const InstanceView* find_registered(const Service& service, std::string_view znode);
     void renew_changed_nodes(Service& service, Edit& edit);
-    void remove_listed(const std::string& name, const Instances& before, Edit& edit);
+    void remove_listed(const std::string& name,
+                       const Instances& before,
+                       Edit& edit,
+                       std::vector<InstanceView>& gone);
     std::vector<InstanceView>
     take_listed(const std::string& name, const Instances& before, const Instances& registered);
     [[nodiscard]] InstanceView renewed(InstanceView instance);
     void attach_node(InstanceView& instance);
+    [[nodiscard]] registry::Drained list_drains(const std::string& node) const;
     void change_drains(const std::string& node, CatalogIndex at);
     void count_in(const std::string& service, const InstanceView& instance);
     void count_out(const std::string& service, const InstanceView& instance);
@@ -153,6 +165,10 @@ private:
     bool restored_ = false;     // no full read has confirmed the saved catalog yet
     bool is_outdated_ = false;  // the saved catalog is too old to hold its missing instances
     std::set<std::string> unconfirmed_;  // saved services that the first read has not found yet
+    // By service and znode: instances that come soon, with the index of their znodes.
+    std::map<std::pair<std::string, std::string>, CatalogIndex> awaited_;
+    coord::Zxid read_at_{};      // when all services were last read, or saved
+    bool was_restored_ = false;  // the core; until the next step
     CatalogIndex index_{};
     CatalogIndex changed_at_{};
     bool exact_ = false;
@@ -172,6 +188,7 @@ private:
     std::set<std::string> withheld_;
 
     Guard guard_;
+    Floor floor_;
 
     coord::MetricSet metrics_;
     coord::Gauge service_count_{metrics_, "roster_catalog_services", "Services in the catalog."};

@@ -1,5 +1,6 @@
 #include "agent/discovery/catalog/guard.hpp"
 
+#include "agent/base/model/tag_check.hpp"
 #include "coord/base/log.hpp"
 
 #include <algorithm>
@@ -18,11 +19,9 @@ constexpr std::size_t hosts_min = 2;  // losing a single host is normal
 constexpr unsigned failures_max = 3;
 constexpr auto probe_again_after = 1750ms;
 constexpr auto confirm_after = 10s;
-constexpr std::size_t probes_max = 256;  // at the same time
-
-bool is_in_service(const InstanceView& instance) {
-    return instance.health != Health::critical && !instance.maintenance && !instance.draining;
-}
+constexpr auto confirm_after_each = 2ms;  // held instance, so that the last ones get their probes
+constexpr std::size_t probes_max = 256;   // at the same time
+constexpr auto agent_registers_within = 10s;
 
 using Place = std::pair<std::string_view, std::uint16_t>;
 
@@ -32,25 +31,38 @@ Place place_of(const InstanceView& instance) {
 
 }  // namespace
 
+InstanceView as_missing(InstanceView instance) {
+    instance.hold = Hold::missing;
+    if (std::ranges::none_of(instance.record.tags(), is_role)) return instance;
+    auto record = instance.record.unpack();
+    std::erase_if(record.service.tags, is_role);
+    instance.record = PackedRecord(record, instance.record.znode());
+    return instance;
+}
+
 std::vector<InstanceView> Guard::apply(const std::string& service,
                                        const Instances& living,
                                        const Instances& before,
                                        std::vector<InstanceView> lost,
                                        TimePoint now) {
     std::erase_if(lost, [](const auto& instance) {
-        return !is_in_service(instance) || instance.record.port() == 0;
+        return !is_serving(instance) || instance.record.port() == 0;
     });
-    const bool is_new = !lost.empty() && config_.hold_max.count() > 0;
-    if (!is_new && !services_.contains(service)) return {};
+    if (config_.hold_max.count() == 0) lost.clear();
+    if (lost.empty() && !services_.contains(service)) return {};
+    const bool has_lost = std::ranges::count(lost, Hold::none, &InstanceView::hold) > 0;
     auto& losses = services_[service];
     for (auto& instance : lost) {
         std::string znode(instance.record.znode());
-        losses.insert_or_assign(std::move(znode), Loss{std::move(instance), now, now});
+        if (instance.hold == Hold::missing)
+            hold(service, std::move(instance), now);
+        else
+            losses.insert_or_assign(std::move(znode), Loss{std::move(instance), now, now});
     }
     const Instances none;  // New losses are compared with all.
-    forget_returned(losses, living.changes_since(is_new ? none : before));
-    const auto left = is_new ? std::count_if(living.begin(), living.end(), is_in_service) : 0;
-    const auto why = is_new ? judge(losses, static_cast<std::size_t>(left), now) : Hold::none;
+    forget_returned(losses, living.changes_since(lost.empty() ? before : none));
+    const auto left = has_lost ? std::count_if(living.begin(), living.end(), is_serving) : 0;
+    const auto why = has_lost ? judge(losses, static_cast<std::size_t>(left), now) : Hold::none;
     if (why != Hold::none) hold(losses, why, now);
 
     std::vector<InstanceView> held;
@@ -111,14 +123,78 @@ void Guard::hold(Losses& losses, Hold why, TimePoint now) {
     }
 }
 
+void Guard::hold(const std::string& service,
+                 InstanceView instance,
+                 TimePoint now,
+                 bool awaits_probe) {
+    std::string znode(instance.record.znode());
+    instance.hold = Hold::missing;
+    places_.emplace(service, instance.address(), instance.record.port(), znode);
+    Loss loss{.instance = std::move(instance), .since = now, .next_probe = now};
+    auto& known = services_[service].try_emplace(std::move(znode), loss).first->second;
+    known.instance = std::move(loss.instance);
+    if (!awaits_probe && !std::exchange(known.is_held, true)) held_.add(1);
+}
+
+const Guard::Loss* Guard::find_loss(std::string_view service, std::string_view znode) const {
+    const auto losses = services_.find(service);
+    if (losses == services_.end()) return nullptr;
+    const auto found = losses->second.find(znode);
+    return found == losses->second.end() ? nullptr : &found->second;
+}
+
+const InstanceView* Guard::find(std::string_view service, std::string_view znode) const {
+    const auto* const loss = find_loss(service, znode);
+    return loss != nullptr && loss->is_held ? &loss->instance : nullptr;
+}
+
+bool Guard::has(std::string_view service, std::string_view znode) const {
+    return find_loss(service, znode) != nullptr;
+}
+
+std::string Guard::first_service() const {
+    for (const auto& [service, losses] : services_)
+        if (std::ranges::any_of(losses, [](const auto& one) { return one.second.is_held; }))
+            return service;
+    return {};
+}
+
 void Guard::release(std::string_view node) {
-    for (auto& [service, losses] : services_) {
-        std::erase_if(losses, [&, &name = service](const auto& entry) {
-            const bool is_there = entry.second.instance.record.node() == node;
-            if (is_there) let_go(name, entry.second, released_);
-            return is_there;
-        });
+    release_if([node](const InstanceView& instance) { return instance.record.node() == node; });
+}
+
+void Guard::release_replaced(const std::string& service,
+                             std::string_view znode,
+                             const net::HostPort& place) {
+    const auto losses = services_.find(service);
+    if (losses == services_.end()) return;
+    const auto release_one = [&](std::string_view name) {
+        const auto found = losses->second.find(name);
+        if (found == losses->second.end()) return;
+        let_go(service, found->second, released_);
+        losses->second.erase(found);
+    };
+    release_one(znode);
+    for (auto at = places_.lower_bound({service, place.host, place.port, ""}); at != places_.end();
+         at = places_.erase(at)) {
+        const auto& [name, host, port, held] = *at;
+        if (name != service || host != place.host || port != place.port) break;
+        release_one(held);
     }
+}
+
+void Guard::release_if(const Test& is_released) {
+    for (const auto& [service, losses] : services_) release_if(service, is_released);
+}
+
+void Guard::release_if(const std::string& service, const Test& is_released) {
+    const auto losses = services_.find(service);
+    if (losses == services_.end()) return;
+    std::erase_if(losses->second, [&](const auto& entry) {
+        const bool goes = is_released(entry.second.instance);
+        if (goes) let_go(service, entry.second, released_);
+        return goes;
+    });
 }
 
 void Guard::forget(const std::string& service) {
@@ -129,16 +205,23 @@ void Guard::forget(const std::string& service) {
         if (loss.is_held) held_.add(-1);
 }
 
-std::vector<Guard::Probe> Guard::take_due(TimePoint now) {
+bool Guard::has_ended(const std::string& service, Loss& loss, bool is_agent_back, TimePoint now) {
+    loss.agent_back_since =
+        is_agent_back ? std::optional(loss.agent_back_since.value_or(now)) : std::nullopt;
+    const bool is_watched = loss.instance.hold != Hold::none;
+    const bool is_old = now - loss.since >= (is_watched ? config_.hold_max : window);
+    if (!is_old && now - loss.agent_back_since.value_or(now) < agent_registers_within) return false;
+    let_go(service, loss, is_old ? expired_ : released_);
+    return true;
+}
+
+std::vector<Guard::Probe> Guard::take_due(TimePoint now, const Test& is_agent_back) {
     std::vector<Probe> due;
     for (auto& [service, losses] : services_) {
-        std::erase_if(losses, [&, &name = service](const auto& entry) {
-            const auto& loss = entry.second;
-            const bool is_watched = loss.instance.hold != Hold::none;
-            if (now - loss.since < (is_watched ? config_.hold_max : window)) return false;
-            let_go(name, loss, expired_);
-            return true;
-        });
+        for (auto at = losses.begin(); at != losses.end();) {
+            const bool is_back = is_agent_back && is_agent_back(at->second.instance);
+            at = has_ended(service, at->second, is_back, now) ? losses.erase(at) : std::next(at);
+        }
         for (auto& [znode, loss] : losses) {
             if (loss.instance.hold == Hold::none || loss.is_probed || loss.next_probe > now)
                 continue;
@@ -151,6 +234,8 @@ std::vector<Guard::Probe> Guard::take_due(TimePoint now) {
         }
     }
     std::erase_if(services_, [](const auto& entry) { return entry.second.empty(); });
+    std::erase_if(places_,
+                  [this](const auto& one) { return !has(std::get<0>(one), std::get<3>(one)); });
     return due;
 }
 
@@ -165,11 +250,13 @@ void Guard::report(const Probe& probe, bool is_connected, TimePoint now) {
     if (!is_connected) {
         if (++loss.failures < failures_max) return;
         let_go(probe.service, loss, dead_);
+        if (loss.instance.hold == Hold::missing) changed_.insert(probe.service);
         losses->second.erase(found);
         return;
     }
     loss.failures = 0;
-    loss.next_probe = now + confirm_after;
+    loss.next_probe =
+        now + std::max<TimePoint::duration>(confirm_after, count() * confirm_after_each);
     if (std::exchange(loss.is_held, true)) return;
     held_.add(1);
     changed_.insert(probe.service);

@@ -62,6 +62,10 @@ void attach(InstanceView& instance, std::shared_ptr<const NodeView> node) {
     take(instance.node->record.drain);
 }
 
+bool is_serving(const InstanceView& instance) {
+    return instance.health != Health::critical && !instance.maintenance && !instance.draining;
+}
+
 bool in_order(const InstanceView& a, const InstanceView& b) {
     const auto order_of = [](const InstanceView& instance) {
         const auto& record = instance.record;

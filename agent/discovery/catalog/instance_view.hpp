@@ -24,11 +24,12 @@ struct NodeView {
     std::int64_t modified_ms = 0;  // since 1970, by the ensemble's clock
 };
 
-// Why an instance is still there although its host is lost: see Guard.
+// Why an instance is still there although it is no longer registered: see Guard.
 enum class Hold : std::uint8_t {
-    none,  // it is not lost
-    last,  // nothing else of its service is left
-    many,  // a large share of its service is lost
+    none,     // it is not lost
+    last,     // nothing else of its service is left
+    many,     // a large share of its service is lost
+    missing,  // a restored core, or the list of a source, lacks it
 };
 
 // The znode's record, combined with the state of its node. Cheap to copy: successive views of a
@@ -40,7 +41,9 @@ struct InstanceView {
     bool maintenance = false;                   // it or its node is out of service: see Drain::now
     bool draining = false;
     Hold hold = Hold::none;
-    bool is_starting = false;  // its checks have not passed since it came, or since they began anew
+    bool is_starting : 1 =
+        false;                 // its checks have not passed since it came, or since they began anew
+    bool is_kept : 1 = false;  // in the answers although it is critical: see Floor
     CatalogIndex create_index{};
     CatalogIndex modify_index{};
     // When health, maintenance or draining last changed, in milliseconds since 1970. If that was
@@ -63,6 +66,8 @@ LanAddresses lan_addresses(const InstanceView& instance);
 
 // Combines the instance's record with its node, which may be null.
 void attach(InstanceView& instance, std::shared_ptr<const NodeView> node);
+// Whether it is neither critical nor drained.
+bool is_serving(const InstanceView& instance);
 // Whether `a` stands before `b` in a service's instances.
 bool in_order(const InstanceView& a, const InstanceView& b);
 

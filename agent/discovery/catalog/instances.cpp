@@ -14,15 +14,16 @@ bool is_held(const InstanceView& instance) { return instance.hold != Hold::none;
 
 bool is_equal(const InstanceView& a, const InstanceView& b) {
     const auto rest_of = [](const InstanceView& one) {
-        return std::tie(one.node,
-                        one.health,
-                        one.maintenance,
-                        one.draining,
-                        one.hold,
-                        one.is_starting,
-                        one.create_index,
-                        one.modify_index,
-                        one.since_ms);
+        return std::tuple(one.node.get(),
+                          one.health,
+                          one.maintenance,
+                          one.draining,
+                          one.hold,
+                          one.is_starting,
+                          one.is_kept,
+                          one.create_index,
+                          one.modify_index,
+                          one.since_ms);
     };
     return rest_of(a) == rest_of(b) &&
            (a.record.is_same(b.record) || a.record.octets() == b.record.octets());

@@ -6,10 +6,6 @@
 
 namespace agent::catalog {
 
-bool is_serving(const InstanceView& instance) {
-    return instance.health != Health::critical && !instance.maintenance && !instance.draining;
-}
-
 void RemoteTree::put(const coord::CachedZnode& znode) {
     const auto below = std::string_view(znode.path).substr(sites::remote_root.size() + 1);
     if (below.find('/') == std::string_view::npos) return;

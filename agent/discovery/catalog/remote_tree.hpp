@@ -80,7 +80,4 @@ private:
                                   "Instances of other sites that are malformed, or too many."};
 };
 
-// Whether it counts for SitePart::healthy.
-bool is_serving(const InstanceView& instance);
-
 }  // namespace agent::catalog

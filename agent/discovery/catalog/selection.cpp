@@ -39,7 +39,7 @@ bool prefers_zone(std::vector<Choice>& choices, const Question& question) {
         if (!choice.is_near) choice.is_near = choice.instance->zone() == question.zone;
         if (!*choice.is_near) continue;
         ++registered;
-        if (is_in(choice.rule)) ++healthy;
+        if (is_in(choice.rule) && !choice.instance->is_kept) ++healthy;
     }
     return healthy > 0 && healthy * 100 >= registered * question.zone_healthy_percent_min;
 }
@@ -72,6 +72,19 @@ void fail_open(std::vector<Choice>& choices) {
     if (std::none_of(choices.begin(), choices.end(), is_open)) return;
     for (auto& choice : choices)
         if (is_unhealthy(choice.rule)) choice.rule = Rule::chosen;
+}
+
+// A healthy instance in another site is better than one that only the floor keeps.
+void prefer_other_sites(std::vector<Choice>& choices, const Question& question) {
+    bool is_abroad = false;
+    for (const auto& choice : choices) {
+        if (!is_in(choice.rule) || choice.instance->is_kept || choice.standing.is_dead) continue;
+        if (choice.site == nullptr) return;
+        is_abroad = true;
+    }
+    if (!is_abroad || question.worst == Health::critical) return;
+    for (auto& choice : choices)
+        if (choice.instance->is_kept && is_in(choice.rule)) choice.rule = Rule::critical;
 }
 
 // By the place of each site that is in.
@@ -234,6 +247,9 @@ std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice
         choice.fail_open = found->second == "all";
         if (!choice.fail_open && found->second != "none") ++faults;
     }
+    if (const auto found = meta.find(std::string(floor_key));
+        found != meta.end() && !parse_floor(found->second))
+        ++faults;
     return faults;
 }
 
@@ -242,7 +258,7 @@ Rule judge(const InstanceView& instance, const Question& question) {
     if (question.worst == Health::critical) return Rule::chosen;
     if (instance.maintenance) return Rule::maintenance;
     if (instance.draining) return Rule::draining;
-    if (instance.health <= question.worst) return Rule::chosen;
+    if (instance.health <= question.worst || instance.is_kept) return Rule::chosen;
     return instance.health == Health::critical ? Rule::critical : Rule::warning;
 }
 
@@ -254,6 +270,7 @@ void select(std::vector<Choice>& choices, const Question& question) {
         has_sites = true;
         if (choice.standing.is_drained && is_in(choice.rule)) choice.rule = Rule::site_drained;
     }
+    if (has_sites) prefer_other_sites(choices, question);
     bool by_zone = prefers_zone(choices, question);
     take_flapping_back(choices, question.worst);
     fail_open(choices);
@@ -313,6 +330,11 @@ std::optional<std::chrono::seconds> parse_ttl(std::string_view text) {
     return std::chrono::duration_cast<std::chrono::seconds>(*duration);
 }
 
+std::optional<std::uint16_t> parse_floor(std::string_view text) {
+    if (text.ends_with('%')) text.remove_suffix(1);
+    return parse_number(text, 100);
+}
+
 std::optional<std::uint16_t> parse_addresses(std::string_view text) {
     return parse_number(text, addresses_max);
 }
@@ -346,11 +368,14 @@ std::string explain(const Choice& choice) {
     const auto& instance = *choice.instance;
     switch (choice.rule) {
         case Rule::chosen:
+            if (instance.is_kept) return "the floor keeps it in: " + explain_health(instance);
             return instance.health == Health::critical &&
                            is_only_kept_out(instance, Health::warning)
                        ? "it is flapping, but no other instance is left"
                        : "";
         case Rule::held:
+            if (instance.hold == Hold::missing)
+                return "the restored core lacks it, but it accepts connections";
             return instance.hold == Hold::last ? "its host is lost, and no other instance is left"
                                                : "its host is lost, and many others of the service";
         case Rule::other_zone: return "only in SRV answers: the agent's own zone comes first";

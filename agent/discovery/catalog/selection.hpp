@@ -11,6 +11,7 @@
 // An instance sets in its Meta when DNS answers with it:
 //   dns-priority = "2"         0 to 32767; instances of a higher number stand by for the others
 //   dns-none-healthy = "all"   if no instance is healthy, answer with all of them
+//   dns-floor = "50"           percent; it replaces guard.floor: see floor.hpp
 // And how:
 //   dns-ttl = "30s"            TTL of answers with this instance; the lowest counts
 //   dns-addresses = "1"        addresses in an answer, drawn by weight; the lowest counts; "0": all
@@ -32,6 +33,7 @@ namespace agent::catalog {
 
 inline constexpr std::string_view priority_key = "dns-priority";
 inline constexpr std::string_view none_healthy_key = "dns-none-healthy";
+inline constexpr std::string_view floor_key = "dns-floor";
 inline constexpr std::string_view ttl_key = "dns-ttl";
 inline constexpr std::string_view addresses_key = "dns-addresses";
 // With zones, SRV priorities are up to twice this, and must fit 16 bits.
@@ -94,7 +96,7 @@ struct Offered {
 // False only if its Meta has no key that begins with "dns-". Much cheaper than reading that.
 bool may_have_settings(const InstanceView& instance);
 
-// Reads both settings; returns how many of them are malformed, and ignored.
+// Reads both settings; returns how many of them and of dns-floor are malformed, and ignored.
 std::size_t read_settings(const std::map<std::string, std::string>& meta, Choice& choice);
 
 // Decides about an instance by itself. select() also minds the others.
@@ -114,6 +116,7 @@ std::vector<Choice> select(const ServiceView& service, const Question& question)
 std::uint16_t weight_of(const InstanceView& instance);
 
 std::optional<std::chrono::seconds> parse_ttl(std::string_view text);
+std::optional<std::uint16_t> parse_floor(std::string_view text);
 // 0 stands for all.
 inline constexpr std::uint16_t addresses_max = 1000;
 std::optional<std::uint16_t> parse_addresses(std::string_view text);

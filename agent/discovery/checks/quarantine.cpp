@@ -1,6 +1,7 @@
 #include "agent/discovery/checks/quarantine.hpp"
 
 #include "agent/base/model/service.hpp"
+#include "agent/discovery/checks/entry_quarantine.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
@@ -39,6 +40,7 @@ std::array<Watched, 5> watched{
 // Async-signal-safe: signal-safety(7).
 void note_crash(int signal, ::siginfo_t* why, void* /*context*/) {
     if (!crashed.test_and_set()) {
+        EntryQuarantine::note_crash();
         for (const auto& run : runs) {
             const auto* note = run.load();
             if (note != nullptr && ::write(note->file, note->line.data(), note->line.size()) < 0)

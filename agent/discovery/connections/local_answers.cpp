@@ -103,6 +103,7 @@ InstanceView with_failed_check(InstanceView instance, const char* why) {
     status = {Health::critical, why};
     instance.record = PackedRecord(record, instance.record.znode());
     instance.health = Health::critical;
+    instance.is_kept = false;
     instance.since_ms = 0;
     return instance;
 }

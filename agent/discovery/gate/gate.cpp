@@ -51,12 +51,26 @@ struct Gate::State {
           cache(client,
                 std::string(permits_root),
                 1,
-                mirror.callbacks(),
+                callbacks(),
                 follows_all() ? coord::Following::everything : coord::Following::chosen) {
         mirror.subscribe([this](const auto& step) {
             if (!step->changes.empty() || !planned) publish();
         });
         releasing.start_asleep();
+    }
+
+    coord::TreeCacheCallbacks callbacks() {
+        auto all = mirror.callbacks();
+        all.put = [this](const coord::CachedZnode& znode) {
+            withheld.erase(znode.path);
+            if (znode.is_withheld) withheld.insert(znode.path);
+            mirror.put(znode);
+        };
+        all.removed = [this](std::string_view path, coord::Zxid) {
+            withheld.erase(std::string(path));
+            mirror.removed(path);
+        };
+        return all;
     }
 
     [[nodiscard]] bool follows_all() const { return catalog.chosen() == nullptr; }
@@ -113,7 +127,7 @@ struct Gate::State {
 
     // This host's own permits may not be written yet.
     coord::Task<coord::Result<Reading>> read_permits() {
-        if (client.state() != coord::SessionState::connected)
+        if (client.state() != coord::SessionState::connected || !withheld.empty())
             co_return coord::Errc::connection_loss;
         auto reading = follows_all() && planned ? read_mirror() : read_tree();
         auto all = co_await std::move(reading);
@@ -331,6 +345,7 @@ struct Gate::State {
                                    "roster_gate_malformed_total",
                                    "Znodes with permits that were skipped."};
     coord::Mirror<HostPermits> mirror;
+    std::set<std::string> withheld;  // znodes with permits that cannot be read
     coord::TreeCache cache;
     coord::Loop releasing{
         client.io(), "gate", {.pace = release_pace}, [this] {

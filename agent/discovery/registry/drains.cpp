@@ -10,6 +10,7 @@
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
+#include "coord/proto/zxid_jump.hpp"
 #include "coord/recipe/mirror.hpp"
 
 #include <algorithm>
@@ -46,6 +47,7 @@ struct DrainsZnode {
     std::string text;            // only of this host
     std::int64_t first_end = 0;  // `until` in another host's list; 0: never
     std::int64_t written_ms = 0;
+    coord::Zxid written_at{};
     Steady::time_point seen_at;
 };
 
@@ -62,6 +64,7 @@ Parsed<DrainsZnode> read_drains_znode(const coord::CachedZnode& znode,
                         .text = is_own ? znode.data : "",
                         .first_end = is_list && !is_own ? first_end_in(znode.data) : 0,
                         .written_ms = znode.stat.mtime,
+                        .written_at = znode.stat.mzxid,
                         .seen_at = Steady::now()},
             {}};
 }
@@ -82,7 +85,7 @@ struct Drains::State : std::enable_shared_from_this<State> {
                                  const auto& znode) { return read_drains_znode(znode, path); },
                   .malformed = skipped,
                   .root = std::string(drained_root)}),
-          cache(client, std::string(drained_root), 2, znodes.callbacks()),
+          cache(client, std::string(drained_root), 2, callbacks()),
           ends(client, std::move(own_clock), std::move(since_boot)),
           renewing(
               client.io(), "end of drains", {}, [this](const auto& run) { return renew_due(run); }),
@@ -96,8 +99,17 @@ struct Drains::State : std::enable_shared_from_this<State> {
         });
     }
 
+    coord::TreeCacheCallbacks callbacks() {
+        auto all = znodes.callbacks();
+        all.has_read_all = [this](coord::Zxid zxid) {
+            const auto before = std::exchange(read_at, zxid);
+            if (coord::was_restored(before, zxid)) restored_after = std::max(before, written_at);
+        };
+        return all;
+    }
     void take(const coord::Change<DrainsZnode>& change);
     void settled();
+    void take_back(Drained before, coord::Zxid known_at);
     std::vector<std::string> read_here();
     coord::Task<void> amend(coord::Loop::Run run);
     coord::Task<void> readmit();
@@ -138,6 +150,9 @@ struct Drains::State : std::enable_shared_from_this<State> {
     std::optional<DrainChange> pending;  // not in `here` yet
     std::uint64_t amendments = 0;        // how often `pending` was set
     coord::Condition is_amended;
+    coord::Zxid read_at{};                      // when all lists were last read
+    coord::Zxid written_at{};                   // as `written_ms`
+    std::optional<coord::Zxid> restored_after;  // what this agent knew then; until the next step
     bool is_told = false;
     bool stopped = false;
     coord::Loop renewing;
@@ -153,12 +168,16 @@ void Drains::State::take(const coord::Change<DrainsZnode>& change) {
         return;
     }
     if (change.after) written_ms = znode.written_ms;
+    if (change.after) written_at = znode.written_at;
     auto text = change.after ? znode.text : "";
     znode.is_list ? here.put_list(std::move(text)) : here.put_recent(std::move(text));
 }
 
 void Drains::State::settled() {
+    const auto known_at = std::exchange(restored_after, std::nullopt);
+    auto before = known_at ? here.now() : Drained();
     const auto changed = read_here();
+    if (known_at) take_back(std::move(before), *known_at);
     ends.caught_up();
     if (pending) amending.wake();
     const bool is_first = !std::exchange(is_told, true);
@@ -170,6 +189,24 @@ void Drains::State::settled() {
         told(here.now(), is_first ? nullptr : &changed);
     }
     await_due();
+}
+
+// Undoes what a restore has done to this host's drains. If the list is newer than what this agent knew,
+// all of its drains stay.
+void Drains::State::take_back(Drained before, coord::Zxid known_at) {
+    if (pending) pending->apply(before);
+    const auto& listed = here.now();
+    if (written_at > known_at ||
+        coord::count_restores(written_at) == coord::count_restores(read_at)) {
+        if (listed.host) before.host = listed.host;
+        for (const auto& [id, drain] : listed.services) before.set(id, drain);
+    }
+    if (before == listed) return;
+    coord::logger("agent.drains")
+        .warn("the core was restored: this host's drains are written again");
+    pending = DrainChange{listed, std::move(before)};
+    ++amendments;
+    is_told = false;
 }
 
 // Returns the services whose drains may have changed.
@@ -316,7 +353,9 @@ Drains::Drains(coord::Client& client,
 
 Drains::~Drains() { stop(); }
 
-void Drains::start() {
+void Drains::start(Drained known, coord::Zxid at) {
+    state_->here = HostDrains(std::move(known));
+    state_->read_at = at;
     state_->client.claim().on_held([weak = state_->weak_from_this()] {
         if (const auto state = weak.lock()) state->amending.wake();
     });

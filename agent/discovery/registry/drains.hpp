@@ -7,6 +7,7 @@
 // Holds:   a host's list is authoritative, whoever wrote it, and survives every restart. If it is
 //          long, the host's own agent writes a change beside it, and renews it after a second without
 //          changes. It also removes expired drains. If it is not running, other agents do both.
+//          After a restore of the core, the host's own agent writes the drains that it knew.
 // Fails:   a Rejection if the ensemble refused the change. A malformed znode is skipped and
 //          counted: the drains stay as they were, and the next change replaces the znode.
 
@@ -48,7 +49,8 @@ public:
     Drains(const Drains&) = delete;
     Drains& operator=(const Drains&) = delete;
 
-    void start();
+    // `known`: this host's drains at the last stop. `at`: a zxid from then; 0: it is not known.
+    void start(Drained known = {}, coord::Zxid at = {});
     // Renews this host's list before stop(): the next agent may be of an earlier release.
     coord::Task<void> finish(std::chrono::milliseconds patience);
     void stop();

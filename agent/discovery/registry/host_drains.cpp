@@ -36,6 +36,7 @@ HostDrains::Step HostDrains::read_all() {
     auto all = list.value ? std::move(*list.value) : now_;
     std::vector<std::string> recent;
     auto error = apply_recent(recent_, all, recent);
+    if (!error.empty()) all.services.insert(now_.services.begin(), now_.services.end());
     if (step.error.empty()) step.error = std::move(error);
     step.was_revoked = is_revoked(all);
     if (step.was_revoked) all.host.reset();

@@ -10,12 +10,17 @@
 
 #include <cstddef>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace agent::registry {
 
 class HostDrains {
 public:
+    HostDrains() = default;
+    // `known` stays in force if the list is malformed.
+    explicit HostDrains(Drained known) : is_outdated_(true), now_(std::move(known)) {}
+
     // Empty: there is no such znode.
     void put_list(std::string text);
     void put_recent(std::string text);

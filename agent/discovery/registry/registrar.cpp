@@ -56,7 +56,7 @@ void Registrar::start() {
                   state.registrations.services().size(),
                   state.registrations.checks().size());
     state.syncing_outputs.wake_after(state.options.output_sync_interval);
-    state.drains.start();
+    state.drains.start(state.registrations.drained(), state.options.saved_at);
 }
 
 coord::Task<void> Registrar::stop(host::Ending) {

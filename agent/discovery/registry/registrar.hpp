@@ -51,6 +51,7 @@ struct RegistrarOptions {
     // The same by the core's clock, by which drains end. Empty: clock_ms.
     std::function<std::int64_t()> core_clock_ms = {};
     std::string moved_from = {};  // the host's address before this start, if it has lost that
+    coord::Zxid saved_at{};  // of the saved catalog; it tells whether the core was restored since
     // The steady clock will do for a host that is never suspended.
     std::function<std::chrono::nanoseconds()> since_boot = [] {
         return std::chrono::steady_clock::now().time_since_epoch();

@@ -52,6 +52,7 @@ Registrar::State::State(boost::asio::io_context& io,
              [this](const auto& drained, const auto* changed) {
                  set_drained(drained, changed);
                  apply();
+                 if (drains.pending() && !earlier.has_change()) earlier.keep(*drains.pending());
                  // At once: a restart must not repeat a change that others have since taken back.
                  if (!drains.pending() && earlier.has_change()) earlier.confirm(drained);
                  if (!drains.pending() && std::exchange(drains_confirmed, false))

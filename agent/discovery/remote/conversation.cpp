@@ -51,7 +51,7 @@ void Conversation::receive(std::string_view json, TimePoint now) {
     take_pong(frame.pong, now);
     exporter_.stored(frame.stored);
     const bool are_sums_good = !frame.sums || exporter_.compare(std::move(*frame.sums));
-    const auto taken = are_sums_good ? receiver_.take(std::move(frame))
+    const auto taken = are_sums_good ? receiver_.take(std::move(frame), now)
                                      : coord::failure("it sends its sums twice");
     if (taken.failed()) ending_ = end_for_nonsense(taken.why());
 }

@@ -162,6 +162,7 @@ void Exporter::list(Frame& frame, Sent& sent) {
     });
     if (!is_done) return;
     frame.complete.emplace();
+    frame.exports.emplace(terms_.services.begin(), terms_.services.end());
     for (std::uint32_t bucket = 0; bucket < own_sums_.size(); ++bucket)
         if (differs(bucket)) frame.complete->push_back(bucket);
     sent.bytes += entry_bytes;

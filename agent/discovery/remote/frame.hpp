@@ -50,6 +50,8 @@ struct Frame {
     std::vector<std::string> remove = {};
     // These buckets were sent. Their other instances are gone.
     std::optional<std::vector<std::uint32_t>> complete = {};
+    // With `complete`: the names and patterns of the exported services; empty: all. Release 0.4.0 sends none.
+    std::optional<std::vector<std::string>> exports = {};
     std::uint32_t lag_ms = 0;  // the age of the oldest change that is not stored yet
     bool is_draining = false;
 
@@ -77,6 +79,7 @@ constexpr auto fields_of(const Frame*) {
         Field{&Frame::put, {.znode = "put"}},
         Field{&Frame::remove, {.znode = "remove"}},
         Field{&Frame::complete, {.znode = "complete"}},
+        Field{&Frame::exports, {.znode = "exports"}},
         Field{&Frame::lag_ms, {.znode = "lag"}},
         Field{&Frame::is_draining, {.znode = "draining"}},
         Field{&Frame::ping, {.znode = "ping"}},

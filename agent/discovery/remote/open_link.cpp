@@ -96,13 +96,18 @@ void OpenLink::begin(std::int64_t confirmed) {
     Exporter::Views services;  // The saved catalog does not tell which instances are held.
     for (const auto& service : known.services)
         services.push_back(catalog.find_service(service->name));
-    ReceiverOptions options{site_, {}, [this] { return room_max(); }};
+    ReceiverOptions options{site_, {}, [this] { return room_max(); }, catalog.options().guard};
     for (const auto& node : known.nodes)
         each_address_of_agent(node->record,
                               [&](const auto& one) { options.own_hosts.insert(one); });
     conversation_.emplace(Exporter(catalog.sites()->own()->name, terms_, services),
                           Receiver(std::move(options), catalog.remote().services()),
                           KeeperClock::now());
+    probes_.emplace(
+        parts_->client.io(), catalog.options().prober, conversation_->receiver().guard(), [this] {
+            conversation_->receiver().remove_released();
+            callbacks_.heard();
+        });
     coord::logger("agent.sites").info("link begun site={}", site_);
     parts_->links.add();
     tell_of_own_site(confirmed);
@@ -119,6 +124,8 @@ std::size_t OpenLink::room_max() const {
 
 void OpenLink::end(Ending ending) {
     if (ending_) return;
+    if (probes_) probes_->stop();
+    shrunk_.clear();
     if (conversation_)
         coord::logger("agent.sites")
             .info("link ended site={} why=\"{}\" told=\"{}\"", site_, ending.why, ending.told);
@@ -131,6 +138,14 @@ void OpenLink::end(Ending ending) {
 }
 
 void OpenLink::review() {
+    if (probes_ && !ending_ && conversation_->receiver().guard().is_holding()) {
+        probes_->wake();
+        shrunk_.raise("site " + site_ +
+                      " suddenly lists far fewer instances. The missing ones are held "
+                      "while they accept connections");
+    } else {
+        shrunk_.clear();
+    }
     const auto now = KeeperClock::now();
     auto& talk = conversation_;
     if (!talk) {

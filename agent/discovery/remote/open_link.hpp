@@ -8,10 +8,12 @@
 // Fails:   the link ends, and the other site is told why.
 
 #include "agent/cluster/sites/link.hpp"
+#include "agent/discovery/catalog/guard_probes.hpp"
 #include "agent/discovery/remote/conversation.hpp"
 #include "agent/discovery/remote/keeper_parts.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/awaited.hpp"
+#include "coord/base/fault.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -71,6 +73,8 @@ private:
     const TimePoint opened_ = KeeperClock::now();
     bool is_greeted_ = false;
     std::optional<Conversation> conversation_;
+    std::optional<catalog::GuardProbes> probes_;  // of the receiver's guard
+    coord::Fault shrunk_{"agent.sites", "source_shrunk", coord::Severity::problem};
     coord::Awaited<bool> ready_{parts_->client.io()};  // the conversation has begun, or never will
     boost::asio::steady_timer wake_{parts_->client.io()};  // of send()
     boost::asio::steady_timer closing_{parts_->client.io()};

@@ -29,6 +29,14 @@ std::string plain_ip(std::string_view text) {
     return other ? std::string() : net::plain_address(address);
 }
 
+net::HostPort place_of(const catalog::InstanceView& instance) {
+    return {std::string(instance.address()), instance.record.port()};
+}
+
+std::string service_in(const std::string& key) {
+    return read_component(key.substr(0, key.find('/'))).value_or("");
+}
+
 // Whether clients would stay on their own host or link.
 bool is_only_local(std::string_view text) {
     const auto ip = plain_ip(text);
@@ -45,12 +53,13 @@ bool is_only_local(std::string_view text) {
 
 // A stored instance that would be left out now gets another digest. So it is sent again, and removed.
 Receiver::Receiver(ReceiverOptions options, const catalog::RemoteTree::Services& stored)
-    : options_(std::move(options)) {
+    : options_(std::move(options)), guard_(std::make_unique<catalog::Guard>(options_.guard)) {
     for (const auto& address : std::exchange(options_.own_hosts, {})) add_own_host(address);
     std::unordered_map<const catalog::NodeView*, std::uint64_t> of_nodes;
     for (const auto& [service, parts] : stored) {
         const auto part = std::ranges::find(parts, options_.site, &catalog::SitePart::site);
         if (part == parts.end()) continue;
+        at_start_.emplace(service, part->instances);
         for (const auto& instance : part->instances) {
             auto& of_node = of_nodes[instance.node.get()];
             if (of_node == 0) of_node = digest_of(instance.node.get());
@@ -140,12 +149,12 @@ Parsed<Receiver::Admitted> Receiver::admit(const Copy& copy) {
         return {std::nullopt, "its address is neither an IP address nor a hostname"};
     auto content = catalog::encode_remote(record.instance, record.node);
     if (content.size() > content_bytes_max) return {std::nullopt, "it is too large"};
-    return {Admitted{std::move(content), digest_of(view), is_serving(view)}, {}};
+    return {Admitted{std::move(content), digest_of(view), is_serving(view), place_of(view)}, {}};
 }
 
 // ---- frames
 
-coord::Fallible Receiver::take(Frame frame) {
+coord::Fallible Receiver::take(Frame frame, catalog::Guard::TimePoint now) {
     if (frame.number == 0) return {};
     if (queued_bytes_ > queued_bytes_max || frames_.size() > queued_frames_max)
         return coord::failure("it sends more than has been stored");
@@ -153,7 +162,7 @@ coord::Fallible Receiver::take(Frame frame) {
     for (const auto& copy : frame.put) put(copy);
     for (const auto& key : frame.remove) remove(key);
     if (frame.complete) {
-        remove_unsent(*frame.complete);
+        remove_unsent(frame, now);
         complete_ = frame.number;
     }
     frames_.emplace_back(frame.number, queued_);
@@ -170,6 +179,12 @@ void Receiver::put(const Copy& copy) {
         ++without_room_;
         return leave_out(copy.key, "there are too many instances of other sites");
     }
+    const auto place = net::format(admitted.value->place);
+    if (!complete_ && !at_start_.empty()) sent_places_.insert(service_in(copy.key) + " " + place);
+    if (const auto itself = held_.extract(copy.key); itself || !held_.empty())
+        guard_->release_replaced(service_in(copy.key),
+                                 itself ? itself.mapped().record.znode() : "",
+                                 admitted.value->place);
     const auto hash = hash_of(copy.key);
     left_out_.erase(hash);
     reasons_.erase(hash);
@@ -199,13 +214,65 @@ void Receiver::remove(const std::string& key) {
     if (known_.erase(key) > 0) queue({Write::Kind::remove, path_of(key)});
 }
 
-void Receiver::remove_unsent(const std::vector<std::uint32_t>& buckets) {
+void Receiver::remove_unsent(const Frame& frame, catalog::Guard::TimePoint now) {
     std::vector<bool> is_sent(sums_.size());
-    for (const auto bucket : buckets)
+    for (const auto bucket : *frame.complete)
         if (bucket < is_sent.size()) is_sent[bucket] = true;
-    std::erase_if(known_, [&](const auto& one) {
-        if (one.second.was_sent || !is_sent[bucket_of(one.first, is_sent.size())]) return false;
-        queue({Write::Kind::remove, path_of(one.first)});
+    std::set<std::string> missing;
+    for (const auto& [key, known] : known_)
+        if (!known.was_sent && is_sent[bucket_of(key, is_sent.size())]) missing.insert(key);
+    if (frame.exports && !missing.empty()) hold_missing(missing, *frame.exports, now);
+    for (const auto& key : missing) {
+        known_.erase(key);
+        queue({Write::Kind::remove, path_of(key)});
+    }
+    at_start_ = {};
+    sent_places_ = {};
+}
+
+// Takes the instances that it holds out of `missing`.
+void Receiver::hold_missing(std::set<std::string>& missing,
+                            const std::vector<std::string>& exports,
+                            catalog::Guard::TimePoint now) {
+    constexpr std::size_t patterns_max = 1000;
+    if (exports.size() > patterns_max) return;
+    std::map<std::string, const catalog::InstanceView*> lacking;
+    std::size_t all = 0;
+    for (const auto& [service, instances] : at_start_) {
+        const auto covers_it = [&name = service](const auto& pattern) {
+            return catalog::covers(pattern, name);
+        };
+        if (!exports.empty() && std::ranges::none_of(exports, covers_it)) continue;
+        all += instances.size();
+        for (const auto& instance : instances) {
+            auto key = key_of(service, instance.record.id(), instance.record.node());
+            if (missing.contains(key)) lacking.emplace(std::move(key), &instance);
+        }
+    }
+    if (!options_.guard.doubts(lacking.size(), all)) return;
+    for (const auto& [key, instance] : lacking) {
+        const auto service = service_in(key);
+        if (!is_serving(*instance) || instance->record.port() == 0 ||
+            check_addresses(*instance).failed() ||
+            sent_places_.contains(service + " " + net::format(place_of(*instance))))
+            continue;
+        const auto& held = held_.emplace(key, catalog::as_missing(*instance)).first->second;
+        guard_->hold(service, held, now);
+        missing.erase(key);
+        if (held.record.is_same(instance->record)) continue;
+        known_.at(key).digest = 1;
+        queue({Write::Kind::set,
+               path_of(key),
+               catalog::encode_remote(held.record.unpack(), held.node->record),
+               true});
+    }
+}
+
+void Receiver::remove_released() {
+    guard_->take_changed();
+    std::erase_if(held_, [this](const auto& one) {
+        if (guard_->has(service_in(one.first), one.second.record.znode())) return false;
+        remove(one.first);
         return true;
     });
 }

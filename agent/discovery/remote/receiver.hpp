@@ -4,10 +4,12 @@
 // Fed by:  Conversation, with frames; SiteKeeper, with what it has written.
 // Thread:  agent. Pure.
 // Holds:   nothing that was stored is removed before the other site says so, or has sent its
-//          complete list. An unchanged instance is not written again.
+//          complete list. An unchanged instance is not written again. If that list lacks too many
+//          exported instances, they stay without their roles, for as long as the guard holds them.
 // Fails:   an instance that is malformed, is above a limit, or would lead clients to this site's own
 //          hosts is left out and counted. A site that breaks the protocol gets an error message.
 
+#include "agent/discovery/catalog/guard.hpp"
 #include "agent/discovery/catalog/remote_tree.hpp"
 #include "agent/discovery/remote/frame.hpp"
 #include "coord/base/fallible.hpp"
@@ -17,6 +19,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -39,6 +42,7 @@ struct ReceiverOptions {
     std::string site;                       // the other one
     std::set<std::string> own_hosts;        // the IP addresses of this site's agents
     std::function<std::size_t()> room_max;  // how many instances this site may have now
+    config::GuardConfig guard = {.hold_max = {}};
 };
 
 class Receiver {
@@ -47,7 +51,10 @@ public:
 
     [[nodiscard]] const std::vector<std::int64_t>& sums() const { return sums_; }
     // Fails if the frame breaks the protocol.
-    coord::Fallible take(Frame frame);
+    coord::Fallible take(Frame frame, catalog::Guard::TimePoint now = {});
+    // It has the held instances. Call remove_released() when it has changed.
+    catalog::Guard& guard() { return *guard_; }
+    void remove_released();
     void add_own_host(const std::string& address);
 
     // Returns the next writes, for one transaction; the same until written().
@@ -79,6 +86,7 @@ private:
         std::string content;
         std::uint64_t digest = 0;
         bool is_serving = false;
+        net::HostPort place = {};
     };
 
     [[nodiscard]] std::string path_of(const std::string& key) const;
@@ -89,16 +97,23 @@ private:
     void put(const Copy& copy);
     void leave_out(const std::string& key, std::string_view why);
     void remove(const std::string& key);
-    void remove_unsent(const std::vector<std::uint32_t>& buckets);
+    void remove_unsent(const Frame& frame, catalog::Guard::TimePoint now);
+    void hold_missing(std::set<std::string>& missing,
+                      const std::vector<std::string>& exports,
+                      catalog::Guard::TimePoint now);
     void queue(Write write);
     void thin_out(Write& write, bool drops_changes, std::set<std::string>& missing);
 
     ReceiverOptions options_;
     std::unordered_map<std::string, Known> known_;  // by key, as the tree will be after `writes_`
-    std::vector<std::int64_t> sums_;                // of what was stored at the start
-    std::unordered_set<std::uint64_t> addresses_;   // hashes of all that were taken
-    std::unordered_set<std::uint64_t> left_out_;    // hashes of their keys
-    std::map<std::uint64_t, std::string> reasons_;  // of a few of them
+    std::map<std::string, catalog::Instances> at_start_;  // by service, until the complete list
+    std::set<std::string> sent_places_;                   // "web 10.0.0.5:80", as long
+    std::unique_ptr<catalog::Guard> guard_;               // Its probes refer to it.
+    std::map<std::string, catalog::InstanceView> held_;   // by key
+    std::vector<std::int64_t> sums_;                      // of what was stored at the start
+    std::unordered_set<std::uint64_t> addresses_;         // hashes of all that were taken
+    std::unordered_set<std::uint64_t> left_out_;          // hashes of their keys
+    std::map<std::uint64_t, std::string> reasons_;        // of a few of them
     std::size_t without_room_ = 0;
     bool has_own_host_ = false;
     bool was_refused_ = false;

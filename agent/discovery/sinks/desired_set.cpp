@@ -189,7 +189,8 @@ DesiredService desire(const catalog::ServiceView& service,
 bool concerns_sinks(const catalog::Instances::Change& change) {
     if (change.before == nullptr || change.after == nullptr) return true;
     const auto state_of = [](const catalog::InstanceView& one) {
-        return std::tuple(one.health, one.maintenance, one.draining, one.address(), one.zone());
+        return std::tuple(
+            one.health, one.maintenance, one.draining, one.is_kept, one.address(), one.zone());
     };
     const auto definition_of = [](const PackedRecord& one) {
         return std::tuple(one.port(), one.weights(), one.tags(), one.meta());

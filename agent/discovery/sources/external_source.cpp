@@ -43,7 +43,9 @@ ExternalSource::ExternalSource(coord::Client& client,
       catalog_(catalog),
       source_(std::move(given.source)),
       advice_(std::move(given.advice)),
-      resignation_(client.io()) {
+      resignation_(client.io()),
+      guard_(catalog.options().guard),
+      probes_(client.io(), catalog.options().prober, guard_, [this] { write_released(); }) {
     node_.name = std::move(given.node);
     node_.datacenter = registrar.node().datacenter;
     node_.meta[source_scope_key] = std::move(given.scope);
@@ -68,6 +70,7 @@ void ExternalSource::start(std::function<void()> elected) {
 }
 
 void ExternalSource::stop() {
+    probes_.stop();
     election_.reset();
     is_elected_ = false;
     begin_if_allowed();
@@ -96,10 +99,17 @@ void ExternalSource::resign_soon() {
 bool ExternalSource::may_write() const { return is_elected_ && is_current_ && catalog_.synced(); }
 
 void ExternalSource::begin_if_allowed() {
+    if (!is_elected_) {  // The next writer decides anew.
+        guard_.release_if([](const auto&) { return true; });
+        guard_.take_changed();
+        held_.clear();
+        removed_.clear();
+    }
     if (std::exchange(is_writing_, may_write()) == may_write()) return;
     waiting_.clear();
     refusals_.clear();
     if (!is_writing_) return;
+    hold_missing();
     waiting_[node_path(node_.name)] = node_.name;
     for (const auto& [name, node] : further_) waiting_[node_path(name)] = name;
     for (const auto& [path, instance] : wanted_) waiting_[path] = instance.node;
@@ -111,19 +121,82 @@ void ExternalSource::begin_if_allowed() {
     write_soon();
 }
 
-void ExternalSource::take(const InstanceChanges& changes) {
+// Compares the tree with the source's list. With other settings, the list is shorter on purpose.
+void ExternalSource::hold_missing() {
+    const auto own = catalog_.find_node(node_.name);
+    if (own && own->record.meta != node_.meta) return;
+    catalog::SavedCatalog known;
+    catalog_.save(known);
+    std::map<std::string, catalog::InstanceView> missing;
+    std::size_t all = 0;
+    for (const auto& service : known.services) {
+        for (const auto& instance : service->instances) {
+            const auto& record = instance.record;
+            if (!is_own(instance) || find_label(record.meta(), external_source_key) != source_)
+                continue;
+            auto path = instance_path(record.service(), record.id(), record.node());
+            if (held_.contains(path) || removed_.contains(path)) continue;
+            ++all;
+            if (!wanted_.contains(path)) missing.emplace(std::move(path), instance);
+        }
+    }
+    if (!catalog_.options().guard.doubts(missing.size(), all)) return;
+    std::set<std::pair<std::string, std::uint16_t>> taken;
+    for (const auto& [path, instance] : wanted_)
+        taken.emplace(place_of(instance).host, instance.service.port);
+    for (auto& [path, instance] : missing) {
+        const auto port = instance.record.port();
+        if (!is_serving(instance) || port == 0 ||
+            taken.contains({std::string(instance.address()), port}))
+            continue;
+        const auto& held =
+            held_.emplace(path, catalog::as_missing(std::move(instance))).first->second;
+        guard_.hold(std::string(held.record.service()), held, std::chrono::steady_clock::now());
+    }
+    probes_.wake();
+}
+
+void ExternalSource::write_released() {
+    guard_.take_changed();
+    std::erase_if(held_, [this](const auto& one) {
+        const auto& record = one.second.record;
+        if (guard_.has(record.service(), record.znode())) return false;
+        if (is_writing_) waiting_[one.first] = record.node();
+        removed_.insert(one.first);
+        return true;
+    });
+    write_soon();
+}
+
+net::HostPort ExternalSource::place_of(const InstanceRecord& instance) const {
+    const auto node = further_.find(instance.node);
+    const bool is_at_node = instance.service.address.empty() && node != further_.end();
+    return {is_at_node ? node->second.address : instance.service.address, instance.service.port};
+}
+
+void ExternalSource::take(const InstanceChanges& changes, bool is_from_list) {
+    const auto listed = wanted_.size();
+    std::vector<std::string> gone;
     for (auto [path, instance] : changes) {
         if (!instance) {
-            const auto gone = wanted_.extract(path);
-            if (is_writing_ && gone) waiting_[path] = gone.mapped().node;
+            const auto was = wanted_.extract(path);
+            if (was) gone.push_back(path);
+            if (is_writing_ && was) waiting_[path] = was.mapped().node;
             continue;
         }
         if (instance->node.empty()) instance->node = node_.name;
         if (instance->drain) instance->drain->by = source_;
         instance->service.meta[external_source_key] = source_;
         if (is_writing_) waiting_[path] = instance->node;
+        if (!held_.empty())
+            guard_.release_replaced(instance->service.name,
+                                    instance_name(instance->service.id, instance->node),
+                                    place_of(*instance));
         wanted_[path] = std::move(*instance);
     }
+    const bool is_doubted = is_from_list && catalog_.options().guard.doubts(gone.size(), listed);
+    if (is_writing_ && is_doubted) hold_missing();
+    if (is_writing_ && !is_doubted) removed_.insert(gone.begin(), gone.end());
     write_soon();
 }
 
@@ -160,14 +233,22 @@ void ExternalSource::note(const NodeRecord& node) {
         waiting_[node_path(node.name)] = node.name;
 }
 
+bool ExternalSource::is_own(const catalog::InstanceView& instance) const {
+    // An earlier writer may have removed a further node, and stopped before its instances.
+    return instance.record.external() &&
+           (instance.record.node() == node_.name ||
+            (instance.node ? is_own(instance.node->record) : node_.name == bridge_node));
+}
+
 void ExternalSource::note(const catalog::InstanceView& instance) {
     const auto& record = instance.record;
-    if (!record.external()) return;
-    // An earlier writer may have removed a further node, and stopped before its instances.
-    const bool may_be_own =
-        record.node() == node_.name ||
-        (instance.node ? is_own(instance.node->record) : node_.name == bridge_node);
-    if (!may_be_own) return;
+    if (!is_own(instance)) {
+        if (!held_.empty() && instance.hold == catalog::Hold::none)
+            guard_.release_replaced(std::string(record.service()),
+                                    {},
+                                    {std::string(instance.address()), record.port()});
+        return;
+    }
     auto path = instance_path(record.service(), record.id(), record.node());
     if (wanted_.contains(path) || find_label(record.meta(), external_source_key) == source_)
         waiting_[std::move(path)] = record.node();
@@ -208,7 +289,14 @@ coord::Task<registry::Verdict> ExternalSource::write(std::string path, std::stri
     if (path == node_path(node)) co_return co_await write_node(std::move(node));
     std::optional<InstanceRecord> instance;
     if (const auto found = wanted_.find(path); found != wanted_.end()) instance = found->second;
-    co_return co_await registrar_.set_external(std::move(path), std::move(instance));
+    if (const auto held = held_.find(path); !instance && held != held_.end()) {
+        instance = held->second.record.unpack();
+        // Its node may have left the list, too.
+        if (instance->service.address.empty()) instance->service.address = held->second.address();
+    }
+    auto refused = co_await registrar_.set_external(path, std::move(instance));
+    if (!refused) removed_.erase(path);
+    co_return refused;
 }
 
 coord::Task<registry::Verdict> ExternalSource::write_node(std::string name) {
@@ -235,11 +323,20 @@ Problems ExternalSource::problems() const {
                  .text = "another agent follows " + node_.name + " with " + scope +
                          ": use the same settings, or another " + source_ + ".name",
                  .about = node_.name}};
-    if (refusals_.empty()) return {};
-    return {{.name = "import_refused",
-             .text = "not all instances of " + node_.name +
-                     " are written: " + refusals_.begin()->second,
-             .about = node_.name}};
+    Problems all;
+    if (guard_.is_holding())
+        all.push_back(
+            {.name = "source_shrunk",
+             .text = node_.name +
+                     " suddenly lists far fewer instances. The missing ones, such as those of " +
+                     guard_.first_service() + ", are held while they accept connections",
+             .about = node_.name});
+    if (!refusals_.empty())
+        all.push_back({.name = "import_refused",
+                       .text = "not all instances of " + node_.name +
+                               " are written: " + refusals_.begin()->second,
+                       .about = node_.name});
+    return all;
 }
 
 }  // namespace agent::sources

@@ -9,12 +9,15 @@
 //          only differences are written, so a new writer changes no answer. Whatever somebody else
 //          changes, even an earlier writer, is corrected. Instances without the source's mark stay.
 //          The source's own node always exists. Further nodes come and go with the other system's.
+//          If a complete list lacks too many instances, they stay without their roles, for as long as
+//          a guard holds them.
 // Fails:   problems(). A failed write is retried after a second.
 
 #include "agent/base/model/imported_node.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/catalog/guard_probes.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/async.hpp"
@@ -30,6 +33,8 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace agent::sources {
 
@@ -65,7 +70,8 @@ public:
     void start(std::function<void()> elected);
     void stop();
     // An instance that names no node is on the source's own.
-    void take(const InstanceChanges& changes);
+    // `is_from_list`: the source has not told of these removals; its complete list lacks the instances.
+    void take(const InstanceChanges& changes, bool is_from_list);
     void take_nodes(const NodeChanges& changes);
     // Call it when the source has given all instances, and follows their changes. `address`: of the
     // other system.
@@ -82,7 +88,11 @@ public:
 private:
     [[nodiscard]] bool is_own(const NodeRecord& node) const;
     void note(const NodeRecord& node);
+    [[nodiscard]] bool is_own(const catalog::InstanceView& instance) const;
     void begin_if_allowed();
+    void hold_missing();
+    void write_released();
+    [[nodiscard]] net::HostPort place_of(const InstanceRecord& instance) const;
     void note(const catalog::InstanceView& instance);
     void write_soon();
     coord::Task<void> write_waiting();
@@ -108,7 +118,11 @@ private:
     std::map<std::string, std::string> waiting_;    // paths to compare, each with its node
     std::set<std::string> in_flight_;
     std::size_t writers_ = 0;
-    std::map<std::string, std::string> refusals_;  // by path
+    std::map<std::string, std::string> refusals_;        // by path
+    std::map<std::string, catalog::InstanceView> held_;  // by path; all that `guard_` has held
+    std::set<std::string> removed_;  // paths that are gone for sure, until that is written
+    catalog::Guard guard_;
+    catalog::GuardProbes probes_;
 };
 
 }  // namespace agent::sources

@@ -195,6 +195,8 @@ void Notes::write(Entry entry) {
                  });
 }
 
+const coord::Mirror<Entry>::Entries& Notes::entries() const { return state_->notes.entries(); }
+
 std::vector<coord::Metric> Notes::metrics() const { return state_->metrics.read(); }
 
 }  // namespace agent::journal

@@ -53,6 +53,7 @@ public:
     void write(Entry entry);
     // Completes when the journal has the notes up to `zxid`; see TreeCache::reached().
     coord::Task<coord::Result<void>> reached(coord::Zxid zxid, std::chrono::milliseconds patience);
+    [[nodiscard]] const coord::Mirror<Entry>::Entries& entries() const;
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 

@@ -526,6 +526,14 @@ void Picture::add_findings(const Reader& reader, Overview& to) const {
     }
 }
 
+void Picture::add_floors(Overview& to) const {
+    for (auto& line : to.wrong) {
+        if (line.subject != Subject::service || !line.problem.empty()) continue;
+        if (const auto found = services_.find(line.name); found != services_.end())
+            line.why += found->second.sum.floor;
+    }
+}
+
 void Picture::add_sites(const Reader& reader, std::size_t lines_max, Overview& to) const {
     const auto gone = find_gone();
     const auto find_service = [&](const std::string& name) -> std::optional<Line> {
@@ -587,6 +595,7 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     for (const auto& line : overview.wrong)
         ++overview.problems.at(static_cast<std::size_t>(line.subject));
     add_findings(reader, overview);
+    add_floors(overview);
     if (reader.sees_core) add_advice(overview);
     for (auto* list : {&overview.wrong, &overview.on_purpose, &overview.soon, &overview.notices})
         overview.left_out += keep_first(*list, lines_max);

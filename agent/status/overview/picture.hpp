@@ -132,6 +132,7 @@ private:
     void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
     void add_sites(const Reader& reader, std::size_t lines_max, Overview& to) const;
+    void add_floors(Overview& to) const;
     void add_advice(Overview& to) const;
     void add_findings(const Reader& reader, Overview& to) const;
 

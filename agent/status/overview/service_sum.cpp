@@ -1,8 +1,10 @@
 #include "agent/status/overview/service_sum.hpp"
 
+#include "agent/discovery/catalog/floor.hpp"
 #include "agent/status/overview/excuse.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -113,6 +115,25 @@ std::size_t judge_instances(const std::vector<Choice>& unwell,
     return off;
 }
 
+// Says that the floor holds, or suggests one if most instances have failed within a minute.
+std::string describe_floor(const std::vector<Choice>& unwell, const ServiceSum& sum) {
+    constexpr std::int64_t together_ms = 60'000;
+    const auto kept =
+        std::ranges::count_if(unwell, [](const auto& one) { return one.instance->is_kept; });
+    if (kept > 0)
+        return "; the floor holds, and keeps " + std::to_string(kept) +
+               (kept == 1 ? " failing instance" : " failing instances") + " in the answers";
+    if (unwell.size() < 3 || 2 * sum.serving >= sum.all) return {};
+    const auto together = std::ranges::count_if(unwell, [&](const auto& one) {
+        return std::abs(one.instance->since_ms - sum.worst.since_ms) < together_ms &&
+               !one.instance->is_starting && may_be_kept(*one.instance);
+    });
+    if (together < 3 || 2 * static_cast<std::size_t>(together) <= sum.all) return {};
+    return "; " + std::to_string(together) +
+           " instances have failed together: if their check may be wrong, set floor = 50 in "
+           "[guard]";
+}
+
 Worst describe_lack(const ServiceSum& sum, std::int64_t since_ms) {
     Worst lack;
     lack.why = std::to_string(sum.expected) + " instances are expected, but only " +
@@ -144,6 +165,7 @@ ServiceSum sum_up(const catalog::ServiceView& service,
     sum.serving = count_serving(unwell, sum.all - unwell.size(), question);
     const auto off = judge_instances(unwell, planned, now_ms, sum);
     if (is_short && !sum.has_fault) sum.worst = describe_lack(sum, expectation.short_ms);
+    if (sum.has_fault) sum.floor = describe_floor(unwell, sum);
     const auto wanted = std::max(sum.all, sum.expected) - off;
     sum.level = sum.serving == 0              ? Level::down
                 : !is_short && !sum.has_fault ? Level::off

@@ -56,6 +56,7 @@ struct ServiceSum {
     bool has_failed_start = false;  // as in Line
     std::int64_t until_ms = 0;      // when the first excuse ends; 0: there is none
     std::optional<Worst> drained = {};  // the first instance with a drain of its own
+    std::string floor = {};  // follows the cause: that the floor holds, or that one would help
 
     bool operator==(const ServiceSum&) const = default;
 };

@@ -189,7 +189,7 @@ void Bridge::pass_on() {
     if (Clock::now() < made_way_ + making_way_lasts) return passing_.wake_after(write_again_after);
     const auto changes = plan_.take_changes();
     node_.take_nodes(changes.nodes);
-    node_.take(changes.instances);
+    node_.take(changes.instances, true);
     const auto url = net::parse_url(config_.url).value_or(net::Url());
     node_.set_current(url.host);
     is_due_ = writers_ > 0;

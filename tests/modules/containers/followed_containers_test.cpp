@@ -85,6 +85,35 @@ struct ContainersFollowed : testing::Test {
     bool has_been_out = false;
 };
 
+TEST_F(ContainersFollowed, those_that_an_empty_list_lacks_stay_while_they_accept_connections) {
+    followed = agent::containers::FollowedContainers({{}, "host1", "10.0.0.1"},
+                                                     agent::config::GuardConfig());
+    auto second = web;
+    second.id = "2";
+    second.name = "web2";
+    second.ports[0].host_port = 32001;
+    const Outputs both{{"web1", ""}, {"web2", ""}};
+    const auto lose_both = [&] {
+        port = PortState::open;
+        take({.changed = {web, second}});
+        EXPECT_TRUE(followed.problems().empty());
+        take({.is_whole = true});
+        EXPECT_EQ(outputs, both);
+        EXPECT_EQ(followed.problems().at(0).name, "source_shrunk");
+    };
+
+    lose_both();
+    lose_both();
+    wait(600'000);
+    EXPECT_EQ(outputs, Outputs());
+
+    lose_both();
+    port = PortState::closed;
+    probe();
+    EXPECT_EQ(outputs, Outputs());
+    EXPECT_TRUE(followed.problems().empty());
+}
+
 TEST_F(ContainersFollowed, a_container_passes_when_it_is_healthy_and_listens) {
     port = PortState::closed;
     web.health = "starting";

@@ -50,6 +50,17 @@ protected:
     Guard::TimePoint now{1000s};
 };
 
+TEST_F(GuardTest, lets_an_instance_go_whose_agent_has_stayed_back_without_it) {
+    EXPECT_EQ(apply({}, instances(1, 1)), Names{"held web-1"});
+    const auto look = [this](bool is_back) {
+        guard.take_due(now += 6s, [is_back](const auto&) { return is_back; });
+    };
+    for (const bool is_back : {true, false, true, true}) look(is_back);
+    EXPECT_TRUE(guard.is_holding());
+    look(true);
+    EXPECT_FALSE(guard.is_holding());
+}
+
 TEST_F(GuardTest, lets_the_instances_of_a_single_host_go) {
     EXPECT_EQ(apply(instances(1, 1), instances(2, 2)), Names{"web-1"});
     EXPECT_TRUE(guard.take_due(now).empty());

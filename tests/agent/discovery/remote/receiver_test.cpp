@@ -58,6 +58,34 @@ TEST_F(ReceiverTest, removes_nothing_before_the_complete_list) {
     EXPECT_TRUE(receiver.take(last).failed());
 }
 
+TEST_F(ReceiverTest, holds_what_a_far_shorter_list_lacks_unless_it_is_no_longer_exported) {
+    for (const std::string id : {"1", "2", "3"})
+        stored.put(support::remote_znode({.site = "east", .id = id, .address = "192.0.2." + id}));
+    stored.take_changed();
+    const ReceiverOptions options{"east", {}, [this] { return room; }, config::GuardConfig()};
+    auto list = complete_with({copy_of("4", "192.0.2.3")});
+
+    list.exports = {{"db"}};
+    Receiver unexported(options, stored.services());
+    EXPECT_FALSE(unexported.take(list).failed());
+    EXPECT_THAT(write(unexported), ElementsAre("+4", "-1", "-2", "-3"));
+
+    list.exports = {{"w*"}};
+    Receiver receiver(options, stored.services());
+    EXPECT_FALSE(receiver.take(list).failed());
+    EXPECT_THAT(write(receiver), ElementsAre("+4", "-3")) << "another instance has its address";
+    for (catalog::Guard::TimePoint now; now.time_since_epoch() < std::chrono::seconds(9);
+         now += std::chrono::seconds(1))
+        for (const auto& probe : receiver.guard().take_due(now))
+            receiver.guard().report(probe, probe.to.host == "192.0.2.1", now);
+    receiver.remove_released();
+    EXPECT_THAT(write(receiver), ElementsAre("-2"));
+
+    EXPECT_FALSE(receiver.take({.number = 2, .put = {copy_of("1")}}).failed());
+    EXPECT_FALSE(receiver.guard().is_holding());
+    EXPECT_EQ(receiver.size(), 2);
+}
+
 TEST_F(ReceiverTest, leaves_out_addresses_that_lead_to_this_site) {
     auto receiver = make();
     std::vector<Copy> copies;

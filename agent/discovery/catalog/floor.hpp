@@ -1,0 +1,59 @@
+#pragma once
+// Keeps a share of a service's instances in the answers when their checks fail, because the checks
+// may be wrong, and the last instance could not take all clients.
+//
+// Fed by:  CatalogTree, with each view of a service; Catalog, with the probes of tests().
+// Read by: select(), through InstanceView::is_kept.
+// Thread:  agent. Pure: time is an argument.
+// Holds:   it keeps only instances that this agent has seen serve, and that accept connections. Their
+//          health stays critical. A service without such an instance costs nothing.
+
+#include "agent/discovery/catalog/guard.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+
+namespace agent::catalog {
+
+// Whether only checks that may be wrong keep the instance out. It has neither a role nor a priority,
+// because another instance may have taken its place.
+bool may_be_kept(const InstanceView& instance);
+
+class Floor {
+public:
+    explicit Floor(unsigned percent);
+
+    // Returns `now` with the instances marked that are kept. `before`: the last result.
+    Instances
+    apply(const std::string& service, Instances now, const Instances& before, Guard::TimePoint at);
+
+    // It has the kept instances. Call apply() again for the services that it reports as changed.
+    Guard& tests() { return tests_; }
+
+private:
+    struct Failed {
+        unsigned percent = 0;
+        bool is_tested = false;
+    };
+    using Failures = std::map<std::string, Failed, std::less<>>;  // by znode
+
+    void note(const std::string& service, const Instances::Change& change, Guard::TimePoint at);
+    bool has_returned(const std::string& service, const InstanceView& instance);
+    std::size_t count_lacking(const std::string& service, Failures& failures, const Instances& now);
+
+    unsigned percent_;
+    std::map<std::string, Failures> services_;
+    // Failed instances that have vanished, as with a lost session: by service, znode and registration.
+    // The first has those of the last ten minutes, the second those of the ten before.
+    std::array<std::set<std::tuple<std::string, std::string, std::int64_t>>, 2> vanished_;
+    Guard::TimePoint vanished_since_;
+    Guard tests_;
+};
+
+}  // namespace agent::catalog
