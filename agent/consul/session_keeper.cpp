@@ -256,6 +256,7 @@ coord::Task<bool> SessionKeeper::State::release_keys_of(std::string session) {
     const auto record = co_await client.exists(session_path(session));
     if (!renewals) co_return false;
     if (record) co_return true;  // The session lives, but this agent cannot read it.
+    if (record.error() != coord::Errc::no_node) co_return false;
     for (const auto& locked : kv.locked_by(session)) {
         const keys::KeyRange range{locked->key};
         const auto loaded = co_await kv.load(range);

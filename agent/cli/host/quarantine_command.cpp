@@ -15,22 +15,27 @@ struct QuarantineOptions {
     bool json = false;
 };
 
+struct Quarantined {
+    bool is_entry = false;  // otherwise a check
+    Row row;
+};
+
 int list(const Console& console, const QuarantineOptions& options) {
     const auto reply = ApiClient(options.http_addr).get("/v1/roster/quarantine");
     const auto checks = read_objects(reply, [](const JsonReader& check) {
         const auto crashes = std::to_string(check.number("Crashes"));
-        if (!check.text("Entry").empty())
-            return Row{check.text("Entry"), check.text("Writer"), crashes, {}};
-        return Row{or_dash(check.text("CheckID")), or_dash(check.text("ServiceID")), crashes};
+        if (const auto entry = check.text("Entry"); !entry.empty())
+            return Quarantined{true, {entry, check.text("Writer"), crashes}};
+        return Quarantined{
+            false, {or_dash(check.text("CheckID")), or_dash(check.text("ServiceID")), crashes}};
     });
     if (const auto* failure = std::get_if<ApiFailure>(&checks))
         return complain(console, "quarantine", *failure);
     if (options.json) return print_json(console, reply);
     std::vector<Row> of_checks{{"CHECK", "SERVICE", "CRASHES"}};
     std::vector<Row> of_entries{{"ENTRY", "WRITTEN BY", "CRASHES"}};
-    for (const auto& row : std::get<std::vector<Row>>(checks))
-        (row.size() > of_checks.front().size() ? of_entries : of_checks)
-            .push_back({row[0], row[1], row[2]});
+    for (const auto& one : std::get<std::vector<Quarantined>>(checks))
+        (one.is_entry ? of_entries : of_checks).push_back(one.row);
     if (of_checks.size() > 1) console.out << format_table(of_checks);
     if (of_entries.size() > 1) console.out << format_table(of_entries);
     if (of_checks.size() == 1 && of_entries.size() == 1)

@@ -230,8 +230,10 @@ KvStore::State::load_values(std::vector<std::shared_ptr<const KvEntry>> absent) 
     if (kept && kept->is_over(value_bytes)) trimming.wake_after(kv_view_patience);
     const auto reached = co_await cache.reached(client.last_zxid(), kv_view_patience);
     // Otherwise a step is being read, and publishes the values with its own changes.
+    const auto deadline = std::chrono::steady_clock::now() + kv_view_patience;
     while (reached && !keys.is_published() && !cache.idle() &&
            client.state() == coord::SessionState::connected) {
+        if (std::chrono::steady_clock::now() >= deadline) co_return Errc::connection_loss;
         boost::asio::steady_timer pause(client.io(), std::chrono::milliseconds(1));
         co_await pause.async_wait(coord::use_tuple);
     }

@@ -179,8 +179,10 @@ void Receiver::put(const Copy& copy) {
         ++without_room_;
         return leave_out(copy.key, "there are too many instances of other sites");
     }
-    const auto place = net::format(admitted.value->place);
-    if (!complete_ && !at_start_.empty()) sent_places_.insert(service_in(copy.key) + " " + place);
+    // A site that never completes its list must not fill the memory. Its instances are not held then.
+    if (sent_places_.size() >= sites::remote_instances_max) at_start_.clear();
+    if (!complete_ && !at_start_.empty())
+        sent_places_.insert(service_in(copy.key) + " " + net::format(admitted.value->place));
     if (const auto itself = held_.extract(copy.key); itself || !held_.empty())
         guard_->release_replaced(service_in(copy.key),
                                  itself ? itself.mapped().record.znode() : "",
