@@ -346,9 +346,10 @@ class OneAgent(PageTest):
         self.start()
         for id in "web", "web-2":
             register(self.agent, "web", id)
-        self.agent.put("/v1/agent/service/deregister/web")
-
         browser.open(self.url)
+        browser.wait_for("both are registered", lambda: "2 of 2" in self.cells("web"))
+
+        self.agent.put("/v1/agent/service/deregister/web")
 
         browser.wait_for("the row says which", lambda: "the instance on host1 is gone" in self.cells("web"))
 

@@ -19,6 +19,7 @@ using catalog::ServiceView;
 
 constexpr std::string_view deregistered = "deregistered";
 constexpr std::string_view while_away = "while this agent was away";
+constexpr std::int64_t clock_error_ms_max = 1000;
 constexpr std::size_t version_bytes_max = 64;
 
 std::uint64_t number(CatalogIndex index) { return static_cast<std::uint64_t>(index); }
@@ -340,6 +341,8 @@ struct Changes::Step {
 };
 
 std::vector<Entry> Changes::of(const catalog::Publication& publication, std::int64_t now_ms) {
+    // The core's clock is known only roughly, but what is gone must follow what came before.
+    if (latest_ms_ - now_ms < clock_error_ms_max) now_ms = std::max(now_ms, latest_ms_);
     Step step{publication, now_ms, is_away_, gone_versions_};
     if (begun_)
         for (const auto& node : publication.nodes) step.compare(node);
@@ -355,6 +358,8 @@ std::vector<Entry> Changes::of(const catalog::Publication& publication, std::int
                                 .what = "left out",
                                 .to = std::to_string(step.left_out) + " changes",
                                 .why = "too many at once"});
+    if (!step.entries.empty())
+        latest_ms_ = std::ranges::max(step.entries, {}, &Entry::time_ms).time_ms;
     begun_ = begun_ || publication.synced;
     if (publication.synced && publication.connected) is_away_ = false;
     return std::move(step.entries);

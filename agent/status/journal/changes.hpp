@@ -34,7 +34,8 @@ private:
     struct Step;
     using GoneVersions = std::map<std::size_t, std::string>;  // by the hash of the instance's name
 
-    bool begun_ = false;  // the first full read has no changes
+    std::int64_t latest_ms_ = 0;  // of the last entries
+    bool begun_ = false;          // the first full read has no changes
     bool is_away_ = false;
     GoneVersions gone_versions_;
 };

@@ -82,6 +82,17 @@ protected:
     std::shared_ptr<const NodeView> host2_ = host("host2");
 };
 
+TEST_F(ChangesTest, an_instance_is_not_gone_before_it_came_if_the_clock_is_a_little_late) {
+    auto registered = instance("web-1", host1_);
+    registered.since_ms = now_ + 3;
+    publish({});
+    publish({registered});
+    publish({});
+
+    ASSERT_EQ(entries_.size(), 2U);
+    EXPECT_EQ(entries_[1].time_ms, entries_[0].time_ms);
+}
+
 TEST_F(ChangesTest, a_closed_port_has_entries_only_if_it_lasts) {
     const auto open = instance("web-1", host("host9"));
     const auto closed = [&](std::string_view name) {
