@@ -35,15 +35,19 @@ std::vector<std::vector<std::string_view>> split_for_requests(const std::vector<
     return parts;
 }
 
+Task<Result<void>> do_nothing() { co_return Result<void>(); }
+
 }  // namespace
 
-Subscription::Subscription(Client& client, std::string root, std::size_t depth, FeedScope scope)
+Subscription::Subscription(
+    Client& client, std::string root, std::size_t depth, FeedScope scope, bool has_prefixes)
     : client_(client),
       session_(client.session_),
       root_(std::move(root)),
       full_root_(session_->full_path(root_)),
       depth_(depth),
-      scope_(scope) {}
+      scope_(scope),
+      has_prefixes_(has_prefixes) {}
 
 void Subscription::start(Receive receive) { feed_ = session_->add_feed(std::move(receive)); }
 
@@ -64,21 +68,39 @@ bool Subscription::is_fed() const {
     return feed_ && session_->has_feeds() && depth_ > 0 && depth_ <= feed_depth_max;
 }
 
+FeedScope Subscription::scope() const {
+    return has_prefixes_ && (is_refused_ || !is_fed()) ? FeedScope::everything : scope_;
+}
+
 Task<Result<void>> Subscription::open(const std::vector<std::string>& children) {
-    if (is_fed())
-        return send_all(OpCode::follow, feed_requests(children, FollowRequest::Verb::open));
-    if (scope_ != FeedScope::everything) return add(children);
+    is_refused_ = false;
+    if (is_fed()) return choose(children, FollowRequest::Verb::open);
+    if (scope() != FeedScope::everything) return add(children);
     const WatchRequest watch{full_root_,
                              static_cast<std::int32_t>(WatchMode::persistent_recursive)};
     return send_all(OpCode::add_watch, {encoded(watch)});
 }
 
 Task<Result<void>> Subscription::add(const std::vector<std::string>& children) {
+    if (scope() == FeedScope::everything) return do_nothing();
     if (!is_fed()) return send_all(OpCode::set_watches2, watch_requests(children));
-    return send_all(OpCode::follow, feed_requests(children, FollowRequest::Verb::add));
+    return choose(children, FollowRequest::Verb::add);
+}
+
+// The server may be too old for prefixes, or have too many watches.
+Task<Result<void>> Subscription::choose(const std::vector<std::string>& children,
+                                        FollowRequest::Verb first) {
+    const auto chosen = co_await send_all(OpCode::follow, feed_requests(children, first));
+    if (chosen || !has_prefixes_ || !is_fed() ||
+        (chosen.error() != Errc::bad_arguments && chosen.error() != Errc::throttled_op))
+        co_return chosen;
+    is_refused_ = true;
+    auto requests = feed_requests({}, FollowRequest::Verb::open);
+    co_return co_await send_all(OpCode::follow, std::move(requests));
 }
 
 void Subscription::drop(std::string_view child) {
+    if (scope() == FeedScope::everything) return;
     if (!is_fed()) return remove_watches(path_of(child));
     FollowRequest request{FollowRequest::Verb::drop, *feed_};
     request.children = {child};
@@ -102,7 +124,7 @@ Task<Result<std::optional<MissedChanges>>> Subscription::missed(Zxid seen) {
             OpCode::follow, std::move(body), std::move(decode));
     }
     auto missed = co_await client_.resume_watch(root_, seen);
-    if (scope_ == FeedScope::everything) co_return missed;
+    if (scope() == FeedScope::everything) co_return missed;
     // One pass over the server's log was all that this watch was for.
     remove_watches(full_root_);
     if (scope_ == FeedScope::chosen_and_names) {
@@ -112,6 +134,27 @@ Task<Result<std::optional<MissedChanges>>> Subscription::missed(Zxid seen) {
         session->tell(OpCode::set_watches, encoded(names, OpCode::set_watches));
     }
     co_return missed;
+}
+
+Task<Result<PageOfNames>> Subscription::list(std::string prefix, std::string after) {
+    if (!lists_by_prefix()) {
+        auto all = co_await client_.get_children(root_);
+        if (!all) co_return all.error();
+        std::erase_if(all->names, [&](const auto& name) { return !name.starts_with(prefix); });
+        co_return PageOfNames{std::move(all->names)};
+    }
+    const auto session = session_;
+    auto body = encoded(FollowRequest{
+        .verb = FollowRequest::Verb::list, .root = full_root_, .prefix = prefix, .after = after});
+    auto decode = [](const ReplyView& reply) -> Result<PageOfNames> {
+        if (reply.error) return reply.error;
+        Decoder in(reply.body);
+        auto page = PageOfNames::decode(in);
+        if (in.failed()) return Errc::marshalling_error;
+        return page;
+    };
+    co_return co_await session->request<PageOfNames>(
+        OpCode::follow, std::move(body), std::move(decode));
 }
 
 std::string Subscription::path_of(std::string_view child) const {
@@ -124,7 +167,7 @@ std::vector<std::string> Subscription::feed_requests(const std::vector<std::stri
     for (auto& part : split_for_requests(children)) {
         const auto verb = bodies.empty() ? first : FollowRequest::Verb::add;
         bodies.push_back(
-            encoded(FollowRequest{verb, *feed_, full_root_, depth_, scope_, std::move(part)}));
+            encoded(FollowRequest{verb, *feed_, full_root_, depth_, scope(), std::move(part)}));
     }
     return bodies;
 }

@@ -26,7 +26,13 @@ public:
     // Gets the changes of one frame, oldest first for each znode. They are valid during the call.
     using Receive = std::function<void(std::vector<FeedChange> changes)>;
 
-    Subscription(Client& client, std::string root, std::size_t depth, FeedScope scope);
+    // With `has_prefixes`, the chosen children may be any_with_prefix(). A server that cannot choose
+    // them sends the changes of all children.
+    Subscription(Client& client,
+                 std::string root,
+                 std::size_t depth,
+                 FeedScope scope,
+                 bool has_prefixes = false);
 
     // Call this once, before open().
     void start(Receive receive);
@@ -44,8 +50,15 @@ public:
     // Returns the changes after `seen`, or nullopt if the server does not know them. Without a feed,
     // they include children that are not chosen, and an event follows if the names have changed.
     Task<Result<std::optional<MissedChanges>>> missed(Zxid seen);
+    // Lists the children whose names begin with `prefix`, and follow `after`.
+    Task<Result<PageOfNames>> list(std::string prefix, std::string after);
+    // Otherwise the server sends all names for each list().
+    [[nodiscard]] bool lists_by_prefix() const { return is_fed() && !is_refused_; }
 
 private:
+    // What the server sends on this connection.
+    [[nodiscard]] FeedScope scope() const;
+    Task<Result<void>> choose(const std::vector<std::string>& children, FollowRequest::Verb first);
     [[nodiscard]] std::string path_of(std::string_view child) const;
     [[nodiscard]] std::vector<std::string> feed_requests(const std::vector<std::string>& children,
                                                          FollowRequest::Verb first) const;
@@ -60,6 +73,8 @@ private:
     std::string full_root_;  // with the chroot
     std::size_t depth_;
     FeedScope scope_;
+    bool has_prefixes_;
+    bool is_refused_ = false;     // The server of this connection has not accepted a choice.
     std::optional<FeedId> feed_;  // from start() until close()
 };
 

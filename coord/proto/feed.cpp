@@ -26,6 +26,10 @@ void FollowRequest::encode(Encoder& out) const {
         out.octet(static_cast<std::uint8_t>(depth));
         encode_enumerator(out, scope);
     }
+    if (verb == Verb::list) {
+        for (const auto text : {root, prefix, after}) out.ustring(text);
+        return;
+    }
     if (verb == Verb::resume) return out.int64(static_cast<std::int64_t>(seen));
     out.int32(static_cast<std::int32_t>(children.size()));
     for (const auto child : children) out.ustring(child);
@@ -33,7 +37,7 @@ void FollowRequest::encode(Encoder& out) const {
 
 FollowRequest FollowRequest::decode(Decoder& in) {
     FollowRequest request;
-    request.verb = decode_enumerator(in, Verb::close);
+    request.verb = decode_enumerator(in, Verb::list);
     request.feed = FeedId{in.int32()};
     if (request.verb == Verb::open) {
         request.root = in.ustring();
@@ -43,10 +47,25 @@ FollowRequest FollowRequest::decode(Decoder& in) {
     }
     if (request.verb == Verb::resume) {
         request.seen = Zxid{in.int64()};
+    } else if (request.verb == Verb::list) {
+        for (auto* const text : {&request.root, &request.prefix, &request.after})
+            *text = in.ustring();
     } else {
         request.children = in.strings();
     }
     return request;
+}
+
+void PageOfNames::encode(Encoder& out) const {
+    out.strings(names);
+    out.boolean(is_last);
+}
+
+PageOfNames PageOfNames::decode(Decoder& in) {
+    const auto names = in.strings();
+    PageOfNames page{{names.begin(), names.end()}, in.boolean()};
+    if (page.names.empty() && !page.is_last) in.fail();
+    return page;
 }
 
 void FeedChange::encode(Encoder& out) const {

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -25,8 +26,17 @@ inline constexpr std::size_t feed_depth_max = 64;
 
 enum class FeedScope : std::uint8_t { everything, chosen, chosen_and_names };
 
-// The body of OpCode::follow. Only the response to `resume` has a body: MissedChanges, if the server
-// still knows them.
+// A feed of depth 1 may choose this like a child, and then has all children whose names begin with
+// the prefix. Servers before 0.5.0 refuse it with bad_arguments.
+inline std::string any_with_prefix(std::string_view prefix) { return std::string(prefix) + '/'; }
+// Returns the prefix of such a choice.
+inline std::optional<std::string_view> prefix_in(std::string_view choice) {
+    if (choice.empty() || choice.find('/') != choice.size() - 1) return std::nullopt;
+    return choice.substr(0, choice.size() - 1);
+}
+
+// The body of OpCode::follow. The response to `resume` has MissedChanges, if the server still knows
+// them. That to `list` has a PageOfNames. The others have no body.
 struct FollowRequest {
     enum class Verb : std::uint8_t {
         open,    // replaces a feed with the same id; adds `children`
@@ -34,6 +44,7 @@ struct FollowRequest {
         drop,    // `children`
         resume,  // asks for the changes after `seen`
         close,
+        list,  // asks for the names of the children of `root`; it needs no feed
     };
 
     Verb verb{};
@@ -45,10 +56,25 @@ struct FollowRequest {
 
     std::vector<std::string_view> children = {};  // names
     Zxid seen{};
+    // For `list`:
+    std::string_view prefix = {};
+    std::string_view after = {};  // the last name of the page before
 
     void encode(Encoder& out) const;
     static FollowRequest decode(Decoder& in);
     bool operator==(const FollowRequest&) const = default;
+};
+
+struct PageOfNames {
+    static constexpr std::size_t names_max = 20'000;
+    static constexpr std::size_t bytes_max = std::size_t{2} << 20U;  // and one more name
+
+    std::vector<std::string> names;  // in byte order
+    bool is_last = true;
+
+    void encode(Encoder& out) const;
+    static PageOfNames decode(Decoder& in);
+    bool operator==(const PageOfNames&) const = default;
 };
 
 struct FeedChange {

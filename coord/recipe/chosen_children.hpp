@@ -18,7 +18,11 @@ namespace coord {
 class ChosenChildren {
 public:
     static constexpr std::size_t name_bytes_max = 4096;
-    [[nodiscard]] static bool can_exist(std::string_view child);
+
+    // With `has_prefixes`, a child may also be any_with_prefix().
+    explicit ChosenChildren(bool has_prefixes = false) : has_prefixes_(has_prefixes) {}
+
+    [[nodiscard]] bool can_exist(std::string_view child) const;
 
     // Returns false if it is chosen already.
     bool choose(std::string_view child);
@@ -40,10 +44,16 @@ public:
     [[nodiscard]] bool is_followed(std::string_view child) const {
         return is_read(child) || is_reading(child);
     }
+    // Whether it is followed by its name, or by a prefix.
+    [[nodiscard]] bool covers(std::string_view child) const;
 
 private:
     using Names = std::set<std::string, std::less<>>;
 
+    [[nodiscard]] std::vector<std::string> those_that_can_exist(const Names& names) const;
+
+    bool has_prefixes_;
+    std::set<std::size_t> prefix_lengths_;  // that have ever been chosen
     Names wanted_;
     Names reading_;
     Names read_;

@@ -34,7 +34,10 @@ void put_in_order(std::vector<FeedChange>& changes) {
         });
     };
     std::reverse(changes.begin(), changes.end());
-    sort_by(subject);
+    // Two topics may have the same znode, so its position alone does not tell which change is the last.
+    sort_by([&](const FeedChange& change) {
+        return std::pair(subject(change), -static_cast<std::int64_t>(change.zxid));
+    });
     const auto is_same = [&](const auto& one, const auto& other) {
         return subject(one) == subject(other);
     };
@@ -46,7 +49,8 @@ void put_in_order(std::vector<FeedChange>& changes) {
 
 FeedScope TreeCache::State::scope_of(Following following) {
     if (following == Following::everything) return FeedScope::everything;
-    return following == Following::chosen ? FeedScope::chosen : FeedScope::chosen_and_names;
+    return following == Following::chosen_and_names ? FeedScope::chosen_and_names
+                                                    : FeedScope::chosen;
 }
 
 void TreeCache::State::start() {
@@ -89,13 +93,17 @@ void TreeCache::State::unfollow(std::string_view child) {
     const std::string name(child);  // `child` may point into something that is erased here
     if (!chosen.drop(name) || stopped) return;
     // Somebody may wait for the step in which it would have been read.
-    if (!was_read && connected) {
+    if ((!was_read || has_prefixes()) && connected) {
         has_news = true;
         begin_soon();
     }
-    if (!ChosenChildren::can_exist(name)) return;
+    if (!chosen.can_exist(name)) return;
     subscription.drop(name);
-    for (const auto& path : unseen(prefix + name, walks + 1)) known.erase(path);
+    for (const auto& path : unseen_of(name, walks + 1)) {
+        if (is_followed(path)) continue;
+        known.erase(path);
+        if (has_prefixes() && callbacks.removed) callbacks.removed(path, client.last_zxid());
+    }
 }
 
 // ---- what the server tells
@@ -191,7 +199,7 @@ std::string_view TreeCache::State::child_of(std::string_view path) const {
 bool TreeCache::State::is_followed(std::string_view path) const {
     const auto at = level(path);
     if (at == 0 || at > depth) return false;
-    return following == Following::everything || chosen.is_followed(child_of(path));
+    return following == Following::everything || chosen.covers(child_of(path));
 }
 
 // ---- results of reads
@@ -212,6 +220,18 @@ void TreeCache::State::take(const std::string& path, Result<ZnodeData> found, Zx
 void TreeCache::State::take_children(const std::string& path,
                                      const std::vector<std::string>& names) {
     for (const auto& name : names) to_read.push_back((path == "/" ? "" : path) + "/" + name);
+}
+
+void TreeCache::State::take_chosen(const std::vector<std::string>& children) {
+    for (const auto& child : children) {
+        if (const auto start = prefix_in(child))
+            pages_to_list.push_back({std::string(*start)});
+        else
+            to_read.push_back(prefix + child);
+    }
+    // Each listing would bring all names.
+    if (pages_to_list.size() > 1 && !subscription.lists_by_prefix())
+        pages_to_list = {{.is_for_all_chosen = true}};
 }
 
 void TreeCache::State::put(const CachedZnode& znode) {
@@ -260,9 +280,20 @@ std::vector<std::string> TreeCache::State::unseen(const std::string& top,
     return paths;
 }
 
+std::vector<std::string> TreeCache::State::unseen_of(const std::string& child,
+                                                     std::uint64_t walk) const {
+    const auto start = prefix_in(child);
+    if (!start) return unseen(prefix + child, walk);
+    std::vector<std::string> paths;
+    known.each(prefix + std::string(*start), [&](const std::string& path, const Known& znode) {
+        if (znode.seen < walk) paths.push_back(path);
+        return true;
+    });
+    return paths;
+}
+
 // Znodes that the walk did not find are gone. Children are reported before their parents.
-void TreeCache::State::sweep(const std::string& top) {
-    const auto gone = unseen(top, walks);
+void TreeCache::State::sweep(const std::vector<std::string>& gone) {
     const auto zxid = client.last_zxid();
     for (auto path = gone.rbegin(); path != gone.rend() && !stopped; ++path) remove(*path, zxid);
 }

@@ -38,6 +38,9 @@ enum class Following {
     everything,
     chosen,            // only the children given to follow(), and what is below them
     chosen_and_names,  // those, and the names of all children
+    // As `chosen`, with a depth of 1, and a child may be any_with_prefix(). What unfollow() leaves
+    // unfollowed is reported as removed.
+    chosen_by_prefix,
 };
 
 struct TreeCacheCallbacks {

@@ -124,7 +124,7 @@ Task<void> TreeCache::State::begin_full(std::uint64_t mine) {
     is_subscribed = opened.has_value();
     ++walks;
     begun_at = client.last_zxid();  // A new session had seen none before.
-    take_children(root, children);
+    take_chosen(children);
     auto done = co_await read_root(mine);
     if (current(mine) && may_be_missing && !done && done.error() == Errc::no_node) {
         done = Result<void>();
@@ -147,19 +147,22 @@ Task<void> TreeCache::State::begin_full(std::uint64_t mine) {
 Task<Result<void>> TreeCache::State::read_root(std::uint64_t mine) {
     if (following == Following::everything) {
         const auto children = co_await client.get_children(root);
-        if (!children) co_return children.error();
         if (!current(mine)) co_return Result<void>();
-        root_stat = children->stat;
-        note(root_stat.pzxid);
-        take_children(root, children->names);
-        co_return Result<void>();
+        if (children) {
+            root_stat = children->stat;
+            note(root_stat.pzxid);
+            take_children(root, children->names);
+            co_return Result<void>();
+        }
+        if (children.error() != Errc::throttled_op) co_return children.error();
+        pages_to_list.emplace_back();  // The names do not fit into one response.
     }
     const auto stat = co_await client.exists(root);
     if (!stat) co_return stat.error();
     if (!current(mine)) co_return Result<void>();
     root_stat = *stat;
+    if (has_names() || following == Following::everything) note(root_stat.pzxid);
     if (!has_names()) co_return Result<void>();
-    note(root_stat.pzxid);
     co_return co_await list_names(mine);
 }
 
@@ -197,7 +200,7 @@ Task<void> TreeCache::State::begin_chosen(std::uint64_t mine) {
     if (!children.empty()) done = co_await subscription.add(children);
     if (!current(mine)) co_return;
     ++walks;
-    take_children(root, children);
+    take_chosen(children);
     if (done && must_list()) {
         is_complete = due == Due::nothing;
         done = co_await list_names(mine);
@@ -231,6 +234,10 @@ void TreeCache::State::pump() {
     while (in_flight < batches_in_flight_max && !(to_read.empty() && to_list.empty())) {
         const bool reads = !to_read.empty();
         auto& queue = reads ? to_read : to_list;
+        if (reads && has_prefixes() && queue.front() != root && !is_followed(queue.front())) {
+            queue.pop_front();
+            continue;
+        }
         const auto size = std::min(batch_paths, queue.size());
         const auto last = queue.begin() + static_cast<std::ptrdiff_t>(size);
         std::vector<std::string> paths(std::move_iterator(queue.begin()), std::move_iterator(last));
@@ -241,6 +248,14 @@ void TreeCache::State::pump() {
               [self = shared_from_this(), reads, mine = epoch, paths = std::move(paths)]() mutable {
                   return reads ? self->read_data(mine, std::move(paths))
                                : self->list(mine, std::move(paths));
+              });
+    }
+    for (; in_flight < batches_in_flight_max && !pages_to_list.empty(); pages_to_list.pop_front()) {
+        ++in_flight;
+        spawn(client.io(),
+              "tree_cache",
+              [self = shared_from_this(), mine = epoch, page = std::move(pages_to_list.front())] {
+                  return self->list_page(mine, page);
               });
     }
     if (in_flight == 0) end();
@@ -276,9 +291,26 @@ Task<void> TreeCache::State::list(std::uint64_t mine, std::vector<std::string> p
     pump();
 }
 
+Task<void> TreeCache::State::list_page(std::uint64_t mine, Page page) {
+    const auto self = shared_from_this();
+    if (!current(mine)) co_return;
+    auto found = co_await subscription.list(page.prefix, page.after);
+    if (!current(mine)) co_return;
+    if (!found && found.error() != Errc::no_node) co_return give_up(found.error());
+    --in_flight;
+    if (found && page.is_for_all_chosen)
+        std::erase_if(found->names, [this](const auto& name) { return !chosen.covers(name); });
+    if (found && (!has_prefixes() || page.is_for_all_chosen ||
+                  chosen.is_followed(any_with_prefix(page.prefix)))) {
+        take_children(root, found->names);
+        if (!found->is_last) pages_to_list.push_back({page.prefix, found->names.back()});
+    }
+    pump();
+}
+
 void TreeCache::State::end() {
     if (full && callbacks.has_read_all) callbacks.has_read_all(client.last_zxid());
-    if (full) sweep(root);
+    if (full) sweep(unseen(root, walks));
     end_chosen();
     if (stopped) return;
     batch_paths = std::min(batch_paths * 2, batch_paths_max);
@@ -306,7 +338,7 @@ void TreeCache::State::end() {
 void TreeCache::State::end_chosen() {
     for (const auto& child : chosen.end_reading()) {
         // An earlier attempt may have reported znodes that are gone now.
-        if (!full && ChosenChildren::can_exist(child)) sweep(prefix + child);
+        if (!full && chosen.can_exist(child)) sweep(unseen_of(child, walks));
         if (!stopped && chosen.is_read(child) && callbacks.has_read) callbacks.has_read(child);
     }
     choices_read = chosen.has_wanted() ? std::max(choices_read, choices_in_round) : choices;
@@ -326,6 +358,7 @@ void TreeCache::State::drop_round() {
     in_flight = 0;
     to_read.clear();
     to_list.clear();
+    pages_to_list.clear();
     dirty.clear();
     dirty_set.clear();
     bereaved.clear();

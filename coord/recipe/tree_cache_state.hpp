@@ -55,6 +55,11 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     };
     // Of the names, without a feed.
     enum class Listing { current, put_off, due };
+    struct Page {  // of the root's children
+        std::string prefix = {};
+        std::string after = {};
+        bool is_for_all_chosen = false;
+    };
     struct Waiter {
         Waiter(boost::asio::io_context& io, Zxid wanted, std::chrono::milliseconds patience)
             : zxid(wanted), reached(io, std::chrono::steady_clock::now() + patience) {}
@@ -74,7 +79,8 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
           depth(levels),
           following(which),
           callbacks(std::move(functions)),
-          subscription(owner, root, depth, scope_of(which)),
+          subscription(owner, root, depth, scope_of(which), has_prefixes()),
+          chosen(has_prefixes()),
           retry(owner.io()),
           listing_timer(owner.io()) {}
 
@@ -112,6 +118,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     void pump();
     Task<void> read_data(std::uint64_t mine, std::vector<std::string> paths);
     Task<void> list(std::uint64_t mine, std::vector<std::string> paths);
+    Task<void> list_page(std::uint64_t mine, Page page);
     void end();
     void end_chosen();
     void drop_round();
@@ -122,13 +129,14 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     // Results of a read.
     void take(const std::string& path, Result<ZnodeData> found, Zxid zxid);
     void take_children(const std::string& path, const std::vector<std::string>& names);
+    void take_chosen(const std::vector<std::string>& children);
     void put(const CachedZnode& znode);
     void screen_and_put(EntryScreen& screen, const CachedZnode& znode) const;
     void read_again(const std::string& path);
     void remove(std::string_view path, Zxid zxid);
     void name(std::string_view path, bool exists) const;
     void note(Zxid zxid) { changed_at = std::max(changed_at, zxid); }
-    void sweep(const std::string& top);
+    void sweep(const std::vector<std::string>& gone);
 
     Task<void> catch_up();
     void note_idle() {
@@ -141,6 +149,10 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     [[nodiscard]] bool is_followed(std::string_view path) const;
     // Returns the known znodes at and below `top` that no walk has seen since this one, in order.
     [[nodiscard]] std::vector<std::string> unseen(const std::string& top, std::uint64_t walk) const;
+    // The same for a chosen child or prefix.
+    [[nodiscard]] std::vector<std::string> unseen_of(const std::string& child,
+                                                     std::uint64_t walk) const;
+    [[nodiscard]] bool has_prefixes() const { return following == Following::chosen_by_prefix; }
     [[nodiscard]] bool has_names() const { return following == Following::chosen_and_names; }
     [[nodiscard]] bool idle() const {
         return connected && !in_round && due == Due::nothing && dirty.empty() && !has_news &&
@@ -198,6 +210,7 @@ struct TreeCache::State : std::enable_shared_from_this<TreeCache::State> {
     std::size_t in_flight = 0;  // batches
     std::deque<std::string> to_read;
     std::deque<std::string> to_list;
+    std::deque<Page> pages_to_list;
     std::deque<std::string> dirty;
     std::unordered_set<std::string> dirty_set;
     // Paths that lost a child: the parent's stat has the zxid.

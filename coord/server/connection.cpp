@@ -1,5 +1,6 @@
 #include "coord/server/connection.hpp"
 
+#include "coord/proto/feed.hpp"
 #include "coord/proto/jute.hpp"
 #include "coord/server/credentials.hpp"
 
@@ -28,7 +29,11 @@ constexpr std::chrono::microseconds slice{250};
 bool starts_with_long_request(std::string_view bytes) {
     constexpr std::size_t op_at = 8;  // after length and xid
     if (bytes.size() < op_at) return false;
-    if (OpCode{Decoder(bytes.substr(op_at)).int32()} != OpCode::multi_read) return false;
+    Decoder in(bytes.substr(op_at));
+    const OpCode op{in.int32()};
+    const bool lists =
+        op == OpCode::follow && FollowRequest::Verb{in.octet()} == FollowRequest::Verb::list;
+    if (op != OpCode::multi_read && !lists) return false;
     return bytes.size() - length_bytes >= static_cast<std::uint32_t>(Decoder(bytes).int32());
 }
 

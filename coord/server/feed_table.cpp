@@ -21,6 +21,10 @@ int levels_below(std::string_view path, std::size_t top) {
     return static_cast<int>(std::count(rest.begin(), rest.end(), '/'));
 }
 
+void count_down(std::map<std::size_t, std::size_t>& counts, std::size_t length) {
+    if (const auto count = counts.find(length); --count->second == 0) counts.erase(count);
+}
+
 int reach_of_children(const FeedTable::Feed& feed) { return static_cast<int>(feed.depth) - 1; }
 
 // The event of a creation or removal is followed by that of the parent, whose ACL decides who may
@@ -57,7 +61,7 @@ void FeedTable::open(Conversation& of, const FollowRequest& request) {
         identify(of);
         if (!of.out.empty()) pass_output(of);
     }
-    const auto& [verb, id, root, depth, scope, children, seen] = request;
+    const auto& [verb, id, root, depth, scope, children, seen, prefix, after] = request;
     followers_.at(of.follower).feeds.emplace(id, Feed{std::string(root), depth, scope});
     // Every feed reports the removal of its root.
     join(of.follower, id, root, scope == FeedScope::everything ? static_cast<int>(depth) : 0);
@@ -66,12 +70,18 @@ void FeedTable::open(Conversation& of, const FollowRequest& request) {
 
 void FeedTable::add(const Conversation& of, FeedId id, std::string_view child) {
     const auto& feed = *find(of, id);
-    join(of.follower, id, path_of_child(feed.root, child), reach_of_children(feed));
+    const auto prefix = prefix_in(child);
+    join(of.follower,
+         id,
+         path_of_child(feed.root, prefix.value_or(child)),
+         prefix ? prefix_reach : reach_of_children(feed));
 }
 
 void FeedTable::drop(const Conversation& of, FeedId id, std::string_view child) {
     auto& feed = followers_.at(of.follower).feeds.at(id);
-    auto* const topic = find_topic(path_of_child(feed.root, child), reach_of_children(feed));
+    const auto prefix = prefix_in(child);
+    auto* const topic = find_topic(path_of_child(feed.root, prefix.value_or(child)),
+                                   prefix ? prefix_reach : reach_of_children(feed));
     if (feed.topics.erase(topic) > 0) leave(of.follower, id, *topic);
 }
 
@@ -105,6 +115,7 @@ void FeedTable::join(FollowerId who, FeedId id, std::string_view path, int reach
         ++lengths_[path.size()];
     }
     auto& topic = place->second[reach];
+    if (topic.feeds == 0 && reach == prefix_reach) ++prefix_lengths_[path.size()];
     if (topic.feeds == 0) topic = {TopicId{++last_topic_}, &place->first, reach};
     auto& follower = followers_.at(who);
     if (!follower.feeds.at(id).topics.insert(&topic).second) return;
@@ -125,9 +136,9 @@ void FeedTable::leave(FollowerId who, FeedId id, Topic& topic) {
     const auto place = places_.find(*topic.path);
     const auto reach = topic.reach;
     place->second.erase(reach);
+    if (reach == prefix_reach) count_down(prefix_lengths_, place->first.size());
     if (!place->second.empty()) return;
-    if (const auto length = lengths_.find(place->first.size()); --length->second == 0)
-        lengths_.erase(length);
+    count_down(lengths_, place->first.size());
     places_.erase(place);
 }
 
@@ -136,6 +147,17 @@ FeedTable::Topic* FeedTable::find_topic(std::string_view path, int reach) {
     if (place == places_.end()) return nullptr;
     const auto topic = place->second.find(reach);
     return topic == place->second.end() ? nullptr : &topic->second;
+}
+
+std::vector<FeedTable::Topic*> FeedTable::find_prefix_topics(std::string_view path) {
+    std::vector<Topic*> topics;
+    if (prefix_lengths_.empty() || path == "/") return topics;
+    const auto end = prefix_lengths_.upper_bound(path.size());
+    for (auto at = prefix_lengths_.upper_bound(path.rfind('/')); at != end; ++at) {
+        if (auto* const topic = find_topic(path.substr(0, at->first), prefix_reach))
+            topics.push_back(topic);
+    }
+    return topics;
 }
 
 // ---- changes
@@ -169,6 +191,7 @@ void FeedTable::publish(const Outcome& outcome, const StateMachine& state) {
 void FeedTable::match(const Event& event) {
     if (event.type == EventType::node_children_changed) return;
     const std::string_view path = event.path;
+    for (const auto* const topic : find_prefix_topics(path)) matches_.push_back({&event, topic});
     for (const auto& [length, places] : lengths_) {
         if (length > path.size()) break;
         if (length > 1 && length < path.size() && path[length] != '/') continue;
@@ -198,7 +221,9 @@ bool FeedTable::covers(const Feed& feed, const Event& event) {
     if (is_about_name && feed.scope == FeedScope::chosen_and_names) return true;
     const auto child =
         std::string_view(event.path).substr(0, event.path.find('/', feed.root.size() + 1));
-    return feed.topics.contains(find_topic(child, reach_of_children(feed)));
+    const auto has = [&feed](Topic* topic) { return feed.topics.contains(topic); };
+    return has(find_topic(child, reach_of_children(feed))) ||
+           std::ranges::any_of(find_prefix_topics(event.path), has);
 }
 
 // ---- output

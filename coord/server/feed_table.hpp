@@ -75,12 +75,13 @@ public:
     struct Topic {
         TopicId id{};
         const std::string* path = nullptr;  // the key in places_
-        int reach = 0;                      // levels below the path, or names_reach
+        int reach = 0;                      // levels below the path, names_reach or prefix_reach
         std::size_t feeds = 0;
     };
 
 private:
-    static constexpr int names_reach = -1;  // only the names of the children
+    static constexpr int names_reach = -1;   // only the names of the children
+    static constexpr int prefix_reach = -2;  // the siblings whose paths begin with this path
 
     struct Follower {
         Conversation* conversation = nullptr;
@@ -101,6 +102,7 @@ private:
     void join(FollowerId who, FeedId id, std::string_view path, int reach);
     void leave(FollowerId who, FeedId id, Topic& topic);
     [[nodiscard]] Topic* find_topic(std::string_view path, int reach);
+    [[nodiscard]] std::vector<Topic*> find_prefix_topics(std::string_view path);
     void match(const Event& event);
     void send(const Match& match, Zxid zxid, const std::shared_ptr<const EncodedChange>& change);
     void order(FollowerId of, fan_out::Order order);
@@ -112,8 +114,9 @@ private:
     std::unordered_map<std::string, std::map<int, Topic>, PathHash, std::equal_to<>> places_;
     // The number of places by the length of their path. Only such ancestors are looked up.
     std::map<std::size_t, std::size_t> lengths_;
-    std::vector<FollowerId> speaking_;  // followers with output
-    std::vector<Match> matches_;        // of one command
+    std::map<std::size_t, std::size_t> prefix_lengths_;  // the same for topics with prefix_reach
+    std::vector<FollowerId> speaking_;                   // followers with output
+    std::vector<Match> matches_;                         // of one command
     std::size_t watches_ = 0;
     std::uint64_t last_follower_ = 0;
     std::uint64_t last_topic_ = 0;

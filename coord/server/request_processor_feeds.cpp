@@ -10,9 +10,10 @@ namespace {
 
 constexpr std::size_t feeds_per_connection_max = 1000;
 
-bool are_names(const std::vector<std::string_view>& children) {
-    return std::all_of(children.begin(), children.end(), [](std::string_view child) {
-        return !child.empty() && child.find('/') == std::string_view::npos;
+bool are_choices(const std::vector<std::string_view>& children, std::size_t depth) {
+    return std::ranges::all_of(children, [depth](std::string_view child) {
+        return (!child.empty() && child.find('/') == std::string_view::npos) ||
+               (depth == 1 && prefix_in(child));
     });
 }
 
@@ -50,6 +51,10 @@ void RequestProcessor::answer_follow(Conversation& to,
         error = Errc::no_auth;
         to.input_closed = true;
     }
+    if (error == Errc::ok && wanted.verb == FollowRequest::Verb::list) {
+        const auto page = state_.read(OpCode::follow, body, to.command.session, to.command.ids);
+        return reply(to, request, state_.last_zxid(), page.error, page.body);
+    }
     if (error == Errc::ok) error = follow(to, wanted, response);
     reply(to, request, state_.last_zxid(), error, response);
 }
@@ -58,7 +63,10 @@ Errc RequestProcessor::follow(Conversation& who,
                               const FollowRequest& request,
                               std::string& response) {
     using Verb = FollowRequest::Verb;
-    if (!are_names(request.children)) return Errc::bad_arguments;
+    const auto* const before =
+        request.verb == Verb::open ? nullptr : feeds_.find(who, request.feed);
+    if (!are_choices(request.children, before == nullptr ? request.depth : before->depth))
+        return Errc::bad_arguments;
     if (request.verb == Verb::open || request.verb == Verb::close) feeds_.close(who, request.feed);
     if (request.verb == Verb::close) return Errc::ok;
     if (request.verb == Verb::open) {

@@ -1,8 +1,10 @@
 #include "coord/tree/reads.hpp"
 
 #include "coord/proto/error.hpp"
+#include "coord/proto/feed.hpp"
 #include "coord/tree/acl.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -53,6 +55,7 @@ ReadOutcome Reads::read(OpCode op, std::string_view body) const {
             if (in.failed()) return failure(Errc::marshalling_error);
             return get_ephemerals(prefix.value_or(std::string_view()));
         }
+        case OpCode::follow: return list_page(body);
         case OpCode::multi_read: return multi_read(body);
         default: return failure(Errc::unimplemented);
     }
@@ -103,6 +106,33 @@ ReadOutcome Reads::get_children(const ReadRequest& request, bool with_stat) cons
     listings_.append(outcome.body, znodes, id);
     if (with_stat) Encoder(outcome.body).stat(tree_.stat(id));
     outcome.watch = watch_if(request.watch, request.path, WatchTableKind::child);
+    return outcome;
+}
+
+// The children are linked in the order of their creation, so each page passes over all of them.
+ReadOutcome Reads::list_page(std::string_view body) const {
+    Decoder in(body);
+    const auto request = FollowRequest::decode(in);
+    if (in.failed()) return failure(Errc::marshalling_error);
+    const auto id = find(tree_.znodes(), request.root);
+    if (const auto error = readable(id, perm::read); error != Errc::ok) return failure(error);
+    std::vector<std::string_view> names;
+    tree_.znodes().each_child(id, [&](const Znode& child) {
+        if (child.name().starts_with(request.prefix) && child.name() > request.after)
+            names.push_back(child.name());
+    });
+    const auto end =
+        names.begin() + static_cast<std::ptrdiff_t>(std::min(names.size(), PageOfNames::names_max));
+    std::nth_element(names.begin(), end, names.end());
+    std::sort(names.begin(), end);
+    PageOfNames page;
+    std::size_t bytes = 0;
+    for (auto name = names.begin(); name != end && bytes < PageOfNames::bytes_max; ++name)
+        bytes += page.names.emplace_back(*name).size();
+    page.is_last = page.names.size() == names.size();
+    ReadOutcome outcome;
+    Encoder out(outcome.body);
+    page.encode(out);
     return outcome;
 }
 

@@ -40,6 +40,7 @@ private:
     [[nodiscard]] ReadOutcome exists(const ReadRequest& request) const;
     [[nodiscard]] ReadOutcome get_data(const ReadRequest& request) const;
     [[nodiscard]] ReadOutcome get_children(const ReadRequest& request, bool with_stat) const;
+    [[nodiscard]] ReadOutcome list_page(std::string_view body) const;
     [[nodiscard]] ReadOutcome get_acl(std::string_view path) const;
     [[nodiscard]] ReadOutcome count_descendants(std::string_view path) const;
     [[nodiscard]] ReadOutcome get_ephemerals(std::string_view prefix) const;

@@ -51,8 +51,9 @@ public:
     // Applies one command of the entry.
     Outcome apply(const Command& command);
 
-    // Supports exists, get_data, get_acl, get_children, get_children2, multi_read, get_ephemerals
-    // and get_all_children_number. `ids` are the client's; world:anyone is implied.
+    // Supports exists, get_data, get_acl, get_children, get_children2, multi_read, get_ephemerals,
+    // get_all_children_number, and follow with the verb `list`. `ids` are the client's; world:anyone
+    // is implied.
     [[nodiscard]] ReadOutcome read(OpCode op,
                                    std::string_view body,
                                    SessionId session,

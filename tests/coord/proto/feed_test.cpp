@@ -27,6 +27,7 @@ TEST(Feed, requests_are_read_as_they_were_written_and_not_if_they_are_cut) {
          {FollowRequest{Verb::open, FeedId{1}, "/s", 2, FeedScope::chosen_and_names, {"a", "b"}},
           FollowRequest{.verb = Verb::drop, .feed = FeedId{2}, .children = {"a"}},
           FollowRequest{.verb = Verb::resume, .feed = FeedId{3}, .seen = Zxid{7}},
+          FollowRequest{.verb = Verb::list, .root = "/s", .prefix = "a", .after = "ab"},
           FollowRequest{Verb::close, FeedId{4}}}) {
         const auto bytes = feed_bytes(request);
         Decoder in(bytes);
@@ -45,7 +46,7 @@ TEST(Feed, a_request_needs_a_known_verb_scope_and_depth) {
     EXPECT_FALSE(is_follow_request(open(feed_depth_max + 1, FeedScope::chosen)));
     EXPECT_FALSE(is_follow_request(open(0, FeedScope::chosen)));
     EXPECT_FALSE(is_follow_request(open(1, FeedScope{3})));
-    EXPECT_FALSE(is_follow_request(feed_bytes(FollowRequest{FollowRequest::Verb{5}})));
+    EXPECT_FALSE(is_follow_request(feed_bytes(FollowRequest{FollowRequest::Verb{6}})));
 }
 
 TEST(Feed, a_frame_has_records_up_to_its_end) {

@@ -1,4 +1,5 @@
 // A TreeCache that follows chosen children, with each kind of server.
+#include "coord/proto/feed.hpp"
 #include "coord/recipe/tree_cache.hpp"
 #include "tests/support/faulty_link.hpp"
 #include "tests/support/reported_tree.hpp"
@@ -24,9 +25,8 @@ protected:
 
     void SetUp() override {
         if (GetParam() != ServerKind::apache) {
-            ServerOptions options;
-            options.has_feeds = GetParam() == ServerKind::with_feeds;
-            core.emplace(options);
+            of_core.has_feeds = GetParam() == ServerKind::with_feeds;
+            core.emplace(of_core);
         } else if (ZookeeperProcess::available()) {
             zookeeper.emplace();
         } else {
@@ -62,7 +62,8 @@ protected:
             reported.told.push_back("read " + std::string(child));
             if (after_read) after_read(child);
         };
-        cache.emplace(*watcher, "/s", 2, callbacks, following);
+        cache.emplace(
+            *watcher, "/s", following == Following::chosen_by_prefix ? 1 : 2, callbacks, following);
         for (const auto& child : children) cache->follow(child);
         cache->start();
         ASSERT_TRUE(run_until(io, [&] { return cache->synced(); }));
@@ -92,6 +93,7 @@ protected:
         return -1;
     }
 
+    ServerOptions of_core;
     std::optional<RunningCore> core;
     std::optional<ZookeeperProcess> zookeeper;
     boost::asio::io_context io;
@@ -117,6 +119,82 @@ INSTANTIATE_TEST_SUITE_P(Core,
 
 class ChosenFeedTest : public ChosenTest {};
 INSTANTIATE_TEST_SUITE_P(Core, ChosenFeedTest, testing::Values(ServerKind::with_feeds));
+
+TEST_P(ChosenTest, follows_prefixes_and_reports_what_it_drops_as_removed) {
+    using testing::UnorderedElementsAre;
+    create({"a", "ab", "abc", "b", "ba"});
+    follow({any_with_prefix("ab"), any_with_prefix("z"), "b"}, Following::chosen_by_prefix);
+    EXPECT_THAT(told(),
+                UnorderedElementsAre(
+                    "put /s/ab", "put /s/abc", "put /s/b", "read ab/", "read z/", "read b"));
+
+    create({"abd", "abd/deep", "ac", "bb"});
+    set("ba");
+    EXPECT_EQ(told(), Told{"put /s/abd"});
+
+    cut_off();
+    remove("ab");
+    create({"abe", "ad"});
+    link->set_open(true);
+    EXPECT_THAT(told(), UnorderedElementsAre("removed /s/ab", "put /s/abe"));
+
+    cache->follow("abc");
+    EXPECT_EQ(told(), Told{"read abc"});
+    cache->unfollow(any_with_prefix("ab"));
+    EXPECT_EQ(told(), (Told{"removed /s/abd", "removed /s/abe"}));
+    set("abc");
+    set("abd");
+    EXPECT_EQ(told(), Told{"put /s/abc"});
+    EXPECT_EQ(cache->size(), 2U);
+}
+
+TEST_P(ChosenFeedTest, hears_nothing_of_children_with_other_prefixes) {
+    follow({any_with_prefix("ab"), any_with_prefix("c")}, Following::chosen_by_prefix);
+    cache->unfollow(any_with_prefix("c"));
+    told();
+    run_task(io, watcher->sync("/")).value();
+    const auto heard = count("changes");
+
+    create({"a", "b", "c", "ab"});
+
+    EXPECT_EQ(told(), Told{"put /s/ab"});
+    EXPECT_EQ(count("changes"), heard + 1);
+}
+
+// Servers of earlier releases refuse prefixes in the same way.
+TEST_P(ChosenFeedTest, chooses_by_itself_if_the_server_refuses_to) {
+    of_core.watches_per_connection_max = 2;
+    watcher.reset();
+    writer.reset();
+    SetUp();
+    create({"a1", "b1", "c1", "d1"});
+    follow({any_with_prefix("a")}, Following::chosen_by_prefix);
+    told();
+
+    cache->follow(any_with_prefix("b"));
+    cache->follow("c1");
+    EXPECT_THAT(told(),
+                testing::UnorderedElementsAre("put /s/b1", "put /s/c1", "read b/", "read c1"));
+    create({"a2", "d2"});
+    EXPECT_EQ(told(), Told{"put /s/a2"});
+}
+
+TEST_P(ChosenFeedTest, reads_more_names_than_one_response_has_room_for) {
+    constexpr std::size_t children = 5000;
+    for (std::size_t first = 0; first < children; first += 200) {
+        std::vector<Op> ops;
+        for (auto i = first; i < first + 200; ++i)
+            ops.emplace_back(CreateOp{"/s/" + std::string(3500, 'x') + std::to_string(i), ""});
+        ASSERT_EQ(run_task(io, writer->multi(ops)).value().first_error(), Errc::ok);
+    }
+    ASSERT_EQ(run_task(io, writer->get_children("/s")).error(), Errc::throttled_op);
+
+    follow({}, Following::everything);
+    EXPECT_EQ(cache->size(), children);
+    reported = {};
+    follow({any_with_prefix("x")}, Following::chosen_by_prefix);
+    EXPECT_EQ(cache->size(), children);
+}
 
 TEST_P(ChosenTest, reports_all_names_and_only_the_children_that_are_chosen) {
     create({"a", "a/1", "b", "b/1", "c", "c/1"});
