@@ -226,6 +226,41 @@ class InTrouble(Listening):
         wait_linked(self.east, self.west)
 
 
+class Restored(Listening):
+    servers = {"east": 1, "west": 1}
+    agents = {"west": 1}
+
+    def test_without_the_link_its_agents_keep_the_copies_that_are_younger_than_the_backup(self):
+        east, west = self.sites.values()
+        server, backup = west.first, str(self.directory / "backup")
+        for name in ("web", "old", "other"):
+            east.first.register(name, PORT)
+        link(east, west)
+        self.expect(server, "other.service.east", east.first)
+        server.roster("snapshot", "save", backup)
+        east.first.register("pay", PORT)
+        east.first.roster("deregister", "old")
+        east.first.roster("deregister", "other")
+        east.first.register("last", PORT)
+        for host in west.hosts:
+            self.expect(host, "last.service.east", east.first)
+
+        west.part(east)
+        server.stop()
+        server.roster("snapshot", "restore", backup, "--force", "--data-dir", server.data)
+        server.start()
+        wait_until("it has the core again", lambda: server.roster("register", "later", "--port", str(PORT), fails=None).returncode == 0, 30)
+        for host in west.hosts:
+            self.expect(host, "later.service", server)
+            self.assertEqual(host.lookup("pay.service.east"), [east.first.address])
+
+        east.first.roster("deregister", "pay")
+        self.heal()
+        for host in west.hosts:
+            self.expect(host, "pay.service.east")
+            self.assertEqual(host.lookup("old.service.east"), [])
+
+
 class WithAFullDisk(Listening):
     @classmethod
     def configuration(cls, site, host):

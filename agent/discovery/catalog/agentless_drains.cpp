@@ -9,6 +9,7 @@ void AgentlessDrains::put(const std::string& node, const coord::CachedZnode& zno
     host.path = znode.path;
     host.unread = znode.data;
     host.modified_ms = znode.stat.mtime;
+    host.modify_index = to_index(znode.stat.mzxid);
 }
 
 void AgentlessDrains::assume(const std::string& node, registry::Drained drained) {
@@ -44,6 +45,15 @@ void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
     record.drain = std::move(drain);
     instance.record = PackedRecord(record, instance.record.znode());
     if (host != hosts_.end()) instance.since_ms = host->second.modified_ms;
+}
+
+bool AgentlessDrains::has_since(const InstanceView& instance) {
+    if (!has(instance.record)) return false;
+    const auto& host = hosts_.find(instance.record.node())->second;
+    const auto seen_at =
+        host.drained.host && instance.node ? instance.node->modify_index : instance.modify_index;
+    return host.modify_index == CatalogIndex() || host.modify_index > seen_at ||
+           instance.draining || instance.maintenance;
 }
 
 bool AgentlessDrains::has(const PackedRecord& instance) {

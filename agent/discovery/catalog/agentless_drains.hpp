@@ -33,6 +33,8 @@ public:
     void apply(InstanceView& instance, bool is_changed);
     // Whether a removed instance was drained. Its host may have had an agent.
     [[nodiscard]] bool has(const PackedRecord& instance);
+    // The same, unless the list is older than this view of the instance, as after a restore.
+    [[nodiscard]] bool has_since(const InstanceView& instance);
 
 private:
     struct Host {
@@ -40,6 +42,7 @@ private:
         std::optional<std::string> unread;
         registry::Drained drained;
         std::int64_t modified_ms = 0;
+        CatalogIndex modify_index{};  // 0: not known
     };
 
     void read(Host& host);

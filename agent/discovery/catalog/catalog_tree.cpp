@@ -208,7 +208,7 @@ std::vector<InstanceView> CatalogTree::keep_lost(Service& service, std::vector<I
     }
     std::erase_if(gone, [this](const InstanceView& instance) {
         return is_outdated_ || instance.record.znode().starts_with('@') ||
-               drains_.has(instance.record);
+               drains_.has_since(instance);
     });
     for (auto& instance : gone) instance = as_missing(std::move(instance));
     return gone;
@@ -250,7 +250,7 @@ void CatalogTree::put_drained(const coord::CachedZnode& znode) {
     if (znode.is_withheld) return drains_.assume(*node, list_drains(*node));
     drains_.put(*node, znode);
     guard_.release_if([&](const InstanceView& instance) {
-        return instance.record.node() == *node && drains_.has(instance.record);
+        return instance.record.node() == *node && drains_.has_since(instance);
     });
     change_drains(*node, to_index(znode.stat.mzxid));
 }

@@ -13,7 +13,8 @@ namespace agent::catalog {
 namespace {
 
 constexpr unsigned whole_percent = 100;
-constexpr std::chrono::minutes vanished_known_for{10};
+constexpr std::chrono::minutes recent_for{10};
+constexpr std::size_t recent_max = 100'000;
 
 // The agent's own checks look at the process and its port, so they are not wrong.
 bool tells_of_end(const Check& check) {
@@ -49,50 +50,71 @@ bool may_be_kept(const InstanceView& instance) {
 Floor::Floor(unsigned percent)
     : percent_(percent), tests_({.hold_max = std::chrono::hours(24 * 365 * 10)}) {}
 
-bool Floor::has_returned(const std::string& service, const InstanceView& instance) {
-    if (vanished_[0].empty() && vanished_[1].empty()) return false;
+void Floor::Recent::forget_old(Guard::TimePoint at) {
+    if (at - since_ < recent_for) return;
+    sets_[1] = std::exchange(sets_[0], {});
+    if (at - std::exchange(since_, at) >= 2 * recent_for) sets_[1].clear();
+}
+
+void Floor::Recent::add(const std::string& service,
+                        const InstanceView& instance,
+                        Guard::TimePoint at) {
+    forget_old(at);
+    if (sets_[0].size() < recent_max)
+        sets_[0].emplace(service, instance.record.znode(), instance.record.registered_ms());
+}
+
+bool Floor::Recent::take(const std::string& service,
+                         const InstanceView& instance,
+                         Guard::TimePoint at) {
+    forget_old(at);
+    if (sets_[0].empty() && sets_[1].empty()) return false;
     const std::tuple key(
         service, std::string(instance.record.znode()), instance.record.registered_ms());
-    return vanished_[0].erase(key) + vanished_[1].erase(key) > 0;
+    return sets_[0].erase(key) + sets_[1].erase(key) > 0;
 }
 
+// An instance stays known until it passes or starts anew, also while it is drained or its port is closed.
 void Floor::note(const std::string& service, const Instances::Change& change, Guard::TimePoint at) {
     const auto& [before, after] = change;
+    const auto percent = after == nullptr ? 0 : floor_of(*after, percent_);
     const auto known = services_.find(service);
-    const bool has_failed =
-        after != nullptr && after->health == Health::critical &&
-        (before == nullptr ? has_returned(service, *after) : is_serving(*before));
-    if (!has_failed && known == services_.end()) return;
+    if (percent == 0 && known == services_.end()) return;
     const std::string znode(change.either().record.znode());
     const bool was_known = known != services_.end() && known->second.contains(znode);
-    const bool may_stay =
-        after != nullptr && (has_failed || was_known) && may_be_kept(*after) &&
-        (before == nullptr || (!has_role(*before) && (before->is_starting || !after->is_starting)));
-    if (const auto percent = may_stay ? floor_of(*after, percent_) : 0; percent > 0) {
-        services_[service][znode].percent = percent;
+    if (percent > 0 && before != nullptr && has_role(*before) && !has_role(*after))
+        demoted_.add(service, *after, at);
+    const bool has_failed = percent > 0 && after->health == Health::critical && !has_role(*after) &&
+                            (before == nullptr ? vanished_.take(service, *after, at)
+                                               : (was_known || is_serving(*before)) &&
+                                                     (before->is_starting || !after->is_starting));
+    if (has_failed && !demoted_.take(service, *after, at)) {
+        auto& failed = services_[service][znode];
+        failed.percent = percent;
+        failed.may_be_kept = may_be_kept(*after);
         return;
     }
+    if (has_failed) demoted_.add(service, *after, at);
     if (!was_known) return;
     known->second.erase(znode);
-    if (after != nullptr) return;
-    if (at - vanished_since_ >= vanished_known_for) {
-        vanished_[1] = std::exchange(vanished_[0], {});
-        vanished_since_ = at;
-    }
-    vanished_[0].emplace(service, znode, before->record.registered_ms());
+    if (after == nullptr) vanished_.add(service, *before, at);
 }
 
-// Forgets the failed instances that accept no connections. Returns how many the floor needs.
+// Leaves out the failed instances that accept no connections. Returns how many the floor needs.
 std::size_t
 Floor::count_lacking(const std::string& service, Failures& failures, const Instances& now) {
-    std::erase_if(failures, [&](const auto& one) {
-        return one.second.is_tested && !tests_.has(service, one.first);
-    });
     unsigned percent = 0;
-    for (const auto& [znode, failed] : failures) percent = std::max(percent, failed.percent);
+    std::size_t failing = 0;
+    for (auto& [znode, failed] : failures) {
+        if (failed.is_tested && !tests_.has(service, znode)) failed = {.has_refused = true};
+        if (!failed.may_be_kept) continue;
+        percent = std::max(percent, failed.percent);
+        ++failing;
+    }
+    if (failing == 0) return 0;
     const auto serving =
         static_cast<std::size_t>(std::count_if(now.begin(), now.end(), is_serving));
-    const auto wanted = ((serving + failures.size()) * percent + whole_percent - 1) / whole_percent;
+    const auto wanted = ((serving + failing) * percent + whole_percent - 1) / whole_percent;
     return wanted - std::min(wanted, serving);
 }
 
@@ -100,22 +122,29 @@ Instances Floor::apply(const std::string& service,
                        Instances now,
                        const Instances& before,
                        Guard::TimePoint at) {
+    auto known = services_.find(service);
+    const bool was_needed =
+        known != services_.end() &&
+        std::ranges::any_of(known->second, [](const auto& one) { return one.second.is_tested; });
     for (const auto& change : now.changes_since(before)) note(service, change, at);
-    const auto known = services_.find(service);
+    known = services_.find(service);
     if (known == services_.end()) return now;
     auto& failures = known->second;
     auto lacking = count_lacking(service, failures, now);
+    if (lacking == 0 && !was_needed && !failures.empty()) return now;
     std::vector<const InstanceView*> goes;
     std::vector<InstanceView> comes;
     for (const auto& instance : now) {
         if (!instance.is_kept && instance.health != Health::critical) continue;
         const auto failed = failures.find(instance.record.znode());
-        const bool is_needed = failed != failures.end() && lacking > 0;
+        const bool is_needed =
+            failed != failures.end() && failed->second.may_be_kept && lacking > 0;
         if (failed != failures.end()) failed->second.is_tested = is_needed;
         if (is_needed) {
             --lacking;
             // No agent tells at once that the port of an external instance has closed.
-            tests_.hold(service, instance, at, instance.record.external());
+            tests_.hold(
+                service, instance, at, instance.record.external() || failed->second.has_refused);
         }
         const bool is_kept = is_needed && tests_.find(service, instance.record.znode()) != nullptr;
         if (is_kept == instance.is_kept) continue;

@@ -39,20 +39,33 @@ public:
 private:
     struct Failed {
         unsigned percent = 0;
+        bool may_be_kept = false;  // as it is now
+        bool has_refused = false;  // a connection, at some time
         bool is_tested = false;
+    };
+    // Remembers instances for ten minutes at least.
+    class Recent {
+    public:
+        void add(const std::string& service, const InstanceView& instance, Guard::TimePoint at);
+        // Forgets it, and returns whether it was added.
+        bool take(const std::string& service, const InstanceView& instance, Guard::TimePoint at);
+
+    private:
+        void forget_old(Guard::TimePoint at);
+
+        // By service, znode and registration. The first set has the newer ones.
+        std::array<std::set<std::tuple<std::string, std::string, std::int64_t>>, 2> sets_;
+        Guard::TimePoint since_;
     };
     using Failures = std::map<std::string, Failed, std::less<>>;  // by znode
 
     void note(const std::string& service, const Instances::Change& change, Guard::TimePoint at);
-    bool has_returned(const std::string& service, const InstanceView& instance);
     std::size_t count_lacking(const std::string& service, Failures& failures, const Instances& now);
 
     unsigned percent_;
     std::map<std::string, Failures> services_;
-    // Failed instances that have vanished, as with a lost session: by service, znode and registration.
-    // The first has those of the last ten minutes, the second those of the ten before.
-    std::array<std::set<std::tuple<std::string, std::string, std::int64_t>>, 2> vanished_;
-    Guard::TimePoint vanished_since_;
+    Recent vanished_;  // failed instances, as with a lost session
+    Recent demoted_;   // instances that have lost a role
     Guard tests_;
 };
 

@@ -41,7 +41,14 @@ SiteCaches::SiteCaches(coord::Client& client,
                        std::function<void()> settled)
     : views_(views),
       settled_(std::move(settled)),
-      site_mirror_({.read = read_site,
+      site_mirror_({.read =
+                        [this](const auto& path, const auto& znode) {
+                            auto read = read_site(path, znode);
+                            if (read.value && read.value->record.is_compared &&
+                                read.value->record.state == sites::SiteState::linked)
+                                views_.note_compared(read.value->name, znode.stat.mzxid);
+                            return read;
+                        },
                     .malformed = skipped_,
                     .entries_max = 3 * sites::sites_max,
                     .root = std::string(sites::sites_root)}),
@@ -60,7 +67,8 @@ SiteCaches::SiteCaches(coord::Client& client,
                    },
                .listed = [&chosen](auto children) { chosen->remote_listed(std::move(children)); },
                .named = [&chosen](auto child, bool exists) { chosen->remote_named(child, exists); },
-               .has_read = [&chosen](auto child) { chosen->remote_read(child); }},
+               .has_read = [&chosen](auto child) { chosen->remote_read(child); },
+               .has_read_all = [this](auto zxid) { views_.has_read_remote(zxid); }},
               follows_all ? coord::Following::everything : coord::Following::chosen_and_names) {}
 
 coord::TreeCacheCallbacks SiteCaches::of_records(coord::TreeCacheCallbacks of_mirror) {
@@ -86,7 +94,7 @@ void SiteCaches::stop() {
 void SiteCaches::follow_remote(const std::string& child, bool is_followed) {
     if (is_followed) return remote_.follow(child);
     remote_.unfollow(child);
-    views_.remote().drop(read_component(child).value_or(""));
+    views_.drop_remote(read_component(child).value_or(""));
     has_remote_ = true;
 }
 

@@ -1,9 +1,11 @@
 #include "agent/discovery/catalog/site_views.hpp"
 
 #include "agent/discovery/catalog/site_choice.hpp"
+#include "coord/proto/zxid_jump.hpp"
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace agent::catalog {
@@ -56,19 +58,62 @@ void SiteViews::set_here(Service& service, std::shared_ptr<const ServiceView> he
 
 void SiteViews::take_remote() {
     for (const auto& name : remote_.take_changed()) track(name, options_.find_here(name));
+    forget_replaced_copies();
+}
+
+void SiteViews::has_read_remote(coord::Zxid zxid) {
+    if (!coord::was_restored(std::exchange(read_at_, zxid), zxid)) return;
+    for (const auto& [name, parts] : remote_.services()) before_restore_[name] = find_parts(name);
+}
+
+void SiteViews::drop_remote(const std::string& service) {
+    remote_.drop(service);
+    if (before_restore_.erase(service) > 0) track(service, options_.find_here(service));
+}
+
+void SiteViews::note_compared(const std::string& site, coord::Zxid zxid) {
+    compared_at_[site] = zxid;
+}
+
+void SiteViews::forget_replaced_copies() {
+    const auto is_replaced = [this](const SitePart& part) {
+        const auto compared = compared_at_.find(part.site);
+        return std::ranges::count(sites_or_none(sites_).all, part.site, &sites::Site::name) == 0 ||
+               (compared != compared_at_.end() &&
+                coord::count_restores(compared->second) == coord::count_restores(read_at_));
+    };
+    for (auto& [name, parts] : before_restore_)
+        if (std::erase_if(parts, is_replaced) > 0) track(name, options_.find_here(name));
+    std::erase_if(before_restore_, [](const auto& one) { return one.second.empty(); });
+}
+
+std::vector<SitePart> SiteViews::find_parts(const std::string& name) const {
+    std::vector<SitePart> parts;
+    for (const auto* const services : {&before_restore_, &remote_.services()}) {
+        const auto found = services->find(name);
+        if (found == services->end()) continue;
+        for (const auto& part : found->second)
+            if (std::ranges::count(parts, part.site, &SitePart::site) == 0) parts.push_back(part);
+    }
+    return parts;
 }
 
 void SiteViews::set_sites(sites::Sites sites, coord::Zxid zxid) {
+    std::erase_if(compared_at_, [&](const auto& one) {
+        return std::ranges::count(sites.all, one.first, &sites::Site::name) == 0;
+    });
     const auto& before = sites_or_none(sites_);
     if (sites == before) return;
     if (!is_same_order(sites, before)) {
         sites_index_ = to_index(zxid);
-        for (const auto& [name, parts] : remote_.services()) track(name, options_.find_here(name));
+        for (const auto* const services : {&std::as_const(before_restore_), &remote_.services()})
+            for (const auto& [name, parts] : *services) track(name, options_.find_here(name));
     }
     index_ = std::max(index_, to_index(zxid));
     is_state_new_ = true;
     sites_ =
         sites == sites::Sites() ? nullptr : std::make_shared<const sites::Sites>(std::move(sites));
+    forget_replaced_copies();
 }
 
 void SiteViews::set_directory(std::shared_ptr<const NameList> directory) {
@@ -141,9 +186,9 @@ void SiteViews::add_changes(Publication& to, TimePoint now) {
 
 std::shared_ptr<const ServiceView>
 SiteViews::build(const std::string& name, Service& service, TimePoint now) {
-    const auto parts = remote_.services().find(name);
-    if (parts == remote_.services().end() || !sites_) return service.here;
-    auto abroad = arrange(service.here, parts->second, *sites_, sites_->rule_of(name));
+    const auto parts = find_parts(name);
+    if (parts.empty() || !sites_) return service.here;
+    auto abroad = arrange(service.here, parts, *sites_, sites_->rule_of(name));
     // The sites that `any` has used before do not count for a new rule.
     const auto& shown = service.shown;
     if (shown && shown->abroad && shown->abroad->rule != abroad.rule) service.taken.clear();
@@ -197,6 +242,7 @@ std::shared_ptr<const ServiceView> SiteViews::find_whole(std::string_view name) 
 SiteViews::Published
 SiteViews::restore(const SavedCatalog& saved, const Published& here, TimePoint now) {
     sites_ = saved.sites;
+    read_at_ = coord::Zxid{static_cast<std::int64_t>(saved.index)};
     for (const auto& view : saved.remote) {
         remote_.restore(view->name, view->abroad->parts);
         track(view->name, nullptr);

@@ -6,7 +6,8 @@
 // Thread:  agent. Pure: the time is an argument.
 // Holds:   a service that no other site has keeps its view. A site that a service no longer needs
 //          stays in its answers for `fail_back`, so that the first instance that recovers does not
-//          get all clients.
+//          get all clients. A restore takes the copies of other sites back to those of the backup, so
+//          this agent goes on with those that it had, until their site has sent its list again.
 
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/remote_tree.hpp"
@@ -21,6 +22,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace agent::catalog {
 
@@ -43,7 +45,11 @@ public:
 
     // These change what the next publication has.
     RemoteTree& remote() { return remote_; }
-    void take_remote();  // after a step of its cache
+    void take_remote();                            // after a step of its cache
+    void has_read_remote(coord::Zxid zxid);        // at each full read, before take_remote()
+    void drop_remote(const std::string& service);  // It is no longer followed.
+    // A record that was written then says that the tree has the site's complete list.
+    void note_compared(const std::string& site, coord::Zxid zxid);
     void set_sites(sites::Sites sites, coord::Zxid zxid);
     void set_directory(std::shared_ptr<const NameList> directory);
 
@@ -75,6 +81,8 @@ private:
 
     Service& track(const std::string& name, std::shared_ptr<const ServiceView> here);
     static void set_here(Service& service, std::shared_ptr<const ServiceView> here);
+    void forget_replaced_copies();
+    [[nodiscard]] std::vector<SitePart> find_parts(const std::string& name) const;
     void add_changes(Publication& to, TimePoint now);
     std::shared_ptr<const ServiceView>
     build(const std::string& name, Service& service, TimePoint now);
@@ -82,6 +90,9 @@ private:
 
     const SiteViewsOptions options_;
     RemoteTree remote_;
+    RemoteTree::Services before_restore_;
+    coord::Zxid read_at_{};
+    std::map<std::string, coord::Zxid> compared_at_;  // by site
     std::shared_ptr<const sites::Sites> sites_;
     std::shared_ptr<const NameList> directory_;
     std::map<std::string, Service, std::less<>> services_;

@@ -97,6 +97,13 @@ void OpenLink::begin(std::int64_t confirmed) {
     for (const auto& service : known.services)
         services.push_back(catalog.find_service(service->name));
     ReceiverOptions options{site_, {}, [this] { return room_max(); }, catalog.options().guard};
+    options.is_answered = [this](const std::string& service, const catalog::InstanceView& stored) {
+        const auto whole = parts_->catalog.find_whole(service);
+        const auto* const part = whole && whole->abroad ? whole->abroad->find(site_) : nullptr;
+        return part != nullptr && std::ranges::any_of(part->instances.with_id(stored.record.node(),
+                                                                              stored.record.id()),
+                                                      catalog::is_serving);
+    };
     for (const auto& node : known.nodes)
         each_address_of_agent(node->record,
                               [&](const auto& one) { options.own_hosts.insert(one); });

@@ -255,7 +255,7 @@ void Receiver::hold_missing(std::set<std::string>& missing,
     for (const auto& [key, instance] : lacking) {
         const auto service = service_in(key);
         if (!is_serving(*instance) || instance->record.port() == 0 ||
-            check_addresses(*instance).failed() ||
+            !options_.is_answered(service, *instance) || check_addresses(*instance).failed() ||
             sent_places_.contains(service + " " + net::format(place_of(*instance))))
             continue;
         const auto& held = held_.emplace(key, catalog::as_missing(*instance)).first->second;

@@ -43,6 +43,9 @@ struct ReceiverOptions {
     std::set<std::string> own_hosts;        // the IP addresses of this site's agents
     std::function<std::size_t()> room_max;  // how many instances this site may have now
     config::GuardConfig guard = {.hold_max = {}};
+    // After a restore, the tree may have instances that had gone long before. They are not held.
+    std::function<bool(const std::string& service, const catalog::InstanceView&)> is_answered =
+        [](const auto&, const auto&) { return true; };
 };
 
 class Receiver {

@@ -126,12 +126,13 @@ std::string describe_floor(const std::vector<Choice>& unwell, const ServiceSum& 
     if (unwell.size() < 3 || 2 * sum.serving >= sum.all) return {};
     const auto together = std::ranges::count_if(unwell, [&](const auto& one) {
         return std::abs(one.instance->since_ms - sum.worst.since_ms) < together_ms &&
-               !one.instance->is_starting && may_be_kept(*one.instance);
+               !one.instance->is_starting && may_be_kept(*one.instance) &&
+               !one.instance->record.meta().contains(std::string(catalog::floor_key));
     });
     if (together < 3 || 2 * static_cast<std::size_t>(together) <= sum.all) return {};
     return "; " + std::to_string(together) +
-           " instances have failed together: if their check may be wrong, set floor = 50 in "
-           "[guard]";
+           " instances have failed together: if their check may be wrong, a floor in [guard] "
+           "keeps some of them the next time";
 }
 
 Worst describe_lack(const ServiceSum& sum, std::int64_t since_ms) {

@@ -75,6 +75,27 @@ TEST_F(FloorTest, keeps_none_that_is_drained_or_loses_its_role) {
     EXPECT_EQ(answered(), "24");
 }
 
+TEST_F(FloorTest, keeps_none_that_has_lost_its_role_shortly_before_it_failed) {
+    answered();
+    for (const auto& tags : {std::vector<std::string>{"primary"}, {}}) {
+        support::change_record(all[0], [&](auto& record) { record.service.tags = tags; });
+        answered();
+    }
+    fail_all_but_the_last();
+    EXPECT_EQ(answered(), "124");
+}
+
+TEST_F(FloorTest, does_not_wear_away_when_each_instance_is_drained_for_a_moment) {
+    fail_all_but_the_last();
+    answered();
+    for (std::size_t i = 0; i < 4; ++i) {
+        all[i].draining = true;
+        EXPECT_EQ(answered().size(), 3U);
+        all[i].draining = false;
+        EXPECT_EQ(answered(), "014");
+    }
+}
+
 TEST_F(FloorTest, replaces_an_instance_that_accepts_no_connections) {
     fail_all_but_the_last();
     EXPECT_EQ(answered(), "014");
