@@ -3,13 +3,14 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/cluster/keys/kv_generations.hpp"
+#include "coord/base/awaited.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
 
-#include <algorithm>
 #include <cassert>
 #include <chrono>
+#include <map>
 #include <random>
 #include <set>
 #include <utility>
@@ -22,11 +23,7 @@ using coord::Result;
 
 constexpr int races_max = 100;  // if others write the same znodes
 constexpr std::chrono::seconds records_patience{5};
-
-bool lacks_values(const KvPlan& planned) {
-    return std::ranges::any_of(planned.results,
-                               [](const auto& one) { return !one.entry.has_value(); });
-}
+constexpr std::chrono::seconds master_patience{3};
 
 KvPlan written_at(CatalogIndex index, KvPlan planned) {
     for (auto& result : planned.results) {
@@ -54,7 +51,7 @@ struct ConsulStore::State {
     coord::Task<Result<void>> reached(coord::Zxid zxid);
     coord::Task<Result<void>> sync();
     coord::Task<Result<void>> make_roots();
-    coord::Task<Result<void>> sync_values_of(const std::string& session);
+    coord::Task<Result<bool>> have_master_end(const std::string& session);
     coord::Task<Result<coord::Zxid>> commit(std::vector<coord::Op> ops);
     coord::Task<Result<KvPlan>> plan_guarded(const std::vector<KvOperation>& operations);
     coord::Task<Result<keys::Generations>> read_generations_of(const std::string& session);
@@ -74,12 +71,15 @@ struct ConsulStore::State {
     std::vector<ConsulSubscriber> subscribers;
     KeyEnded key_ended = [](const auto&, const auto&) {};
     bool is_published = false;
+    std::multimap<std::string, coord::Awaited<bool>> endings;  // by session
 };
 
 void ConsulStore::State::settled(coord::Zxid zxid) {
     auto changes = std::make_shared<ConsulPublication>(records.take_changes(to_index(zxid)));
     if (!std::exchange(is_published, true)) changes->events.clear();
     for (const auto& subscriber : subscribers) subscriber(changes);
+    for (auto& [session, ended] : endings)
+        if (!records.sessions().contains(session)) ended.set(true);
 }
 
 coord::Task<Result<void>> ConsulStore::State::reached(coord::Zxid zxid) {
@@ -102,18 +102,27 @@ coord::Task<Result<void>> ConsulStore::State::make_roots() {
     co_return Result<void>();
 }
 
-// As sync(), and the keys that the session has locked then have their values.
-coord::Task<Result<void>> ConsulStore::State::sync_values_of(const std::string& session) {
-    if (const auto current = co_await sync(); !current) co_return current.error();
-    for (int i = 0; i < races_max; ++i) {
-        const auto locked = kv.locked_by(session);
-        if (std::ranges::all_of(locked, &keys::KvEntry::has_value)) co_return Result<void>();
-        for (const auto& entry : locked) {
-            const keys::KeyRange range{entry->key};
-            if (const auto loaded = co_await kv.load(range); !loaded) co_return loaded.error();
-        }
+// Only an agent with all keys knows which of them a session has locked. Without its renewal, the
+// session can lock no more, and the master ends it. Returns whether that has happened in time.
+coord::Task<Result<bool>> ConsulStore::State::have_master_end(const std::string& session) {
+    using Ended = Result<bool>;
+    const auto removed = co_await client.remove(renewal_path(session));
+    if (!removed && removed.error() != Errc::no_node)
+        co_return Ended(boost::system::in_place_error, removed.error());
+    if (const auto current = co_await sync(); !current)
+        co_return Ended(boost::system::in_place_error, current.error());
+    if (records.sessions().contains(session)) {
+        const auto deadline = std::chrono::steady_clock::now() + master_patience;
+        const auto ending = endings.emplace(std::piecewise_construct,
+                                            std::forward_as_tuple(session),
+                                            std::forward_as_tuple(client.io(), deadline));
+        const auto has_ended = co_await ending->second.wait();
+        endings.erase(ending);
+        if (!has_ended) co_return false;
     }
-    co_return Errc::bad_version;
+    if (const auto seen = co_await reached(client.last_zxid()); !seen)
+        co_return Ended(boost::system::in_place_error, seen.error());
+    co_return true;
 }
 
 // Returns the transaction's zxid. Fails with a conflict (coord::is_conflict) if the views were
@@ -139,12 +148,6 @@ coord::Task<Result<coord::Zxid>> ConsulStore::State::commit(std::vector<coord::O
 // The first plan only says which generations matter. The view must be newer than their versions.
 coord::Task<Result<KvPlan>>
 ConsulStore::State::plan_guarded(const std::vector<KvOperation>& operations) {
-    for (const auto& operation : operations) {
-        if (!kv.is_bounded() || operation.verb < KvVerb::get || operation.verb > KvVerb::get_tree)
-            continue;
-        const keys::KeyRange range{operation.key, operation.verb == KvVerb::get_tree};
-        if (const auto loaded = co_await kv.load(range); !loaded) co_return loaded.error();
-    }
     auto planned = plan(operations, kv.entries(), records);
     auto paths = keys::generations_in(planned.ops);
     if (paths.empty()) co_return planned;
@@ -211,6 +214,13 @@ coord::Task<Result<std::shared_ptr<const Session>>> ConsulStore::renew(std::stri
 coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::int32_t> renewal) {
     const auto state = state_;
     assert(state->owner.here());
+    if (!renewal && !state->kv.follows_all()) {
+        const auto has_ended = co_await state->have_master_end(id);
+        if (!has_ended) co_return has_ended.error();
+        if (*has_ended) co_return Ending::gone;
+    }
+    const auto all = co_await state->kv.hold(keys::keys_below(""));
+    if (!all) co_return all.error();
     coord::Error error = Errc::bad_version;
     for (int races = 0; races < races_max;) {
         // After sync(), the view has all keys that were locked before this version was read.
@@ -219,8 +229,9 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
         if (renewal && last && last->version != *renewal) co_return Ending::renewed;
         const auto generations = co_await state->read_generations_of(id);
         if (!generations) co_return generations.error();
-        const auto current = co_await state->sync_values_of(id);
+        const auto current = co_await state->sync();
         if (!current) co_return current.error();
+        if (keys::is_any_dropped(*all)) co_return Errc::quota_exceeded;
         const auto& sessions = state->records.sessions();
         const auto session = sessions.find(id);
         if (session == sessions.end()) co_return Ending::gone;
@@ -243,13 +254,15 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
 coord::Task<Result<KvPlan>> ConsulStore::run(std::vector<KvOperation> operations) {
     const auto state = state_;
     assert(state->owner.here());
+    const auto held = co_await state->kv.hold(ranges_in(operations));
+    if (!held) co_return held.error();
     coord::Error error = Errc::bad_version;
     bool is_current = false;
     for (int i = 0; i < races_max; ++i) {
         auto guarded = co_await state->plan_guarded(operations);
         if (!guarded) co_return guarded.error();
+        if (keys::is_any_dropped(*held)) co_return Errc::quota_exceeded;
         auto planned = std::move(*guarded);
-        if (lacks_values(planned)) continue;
         // Another agent's recent write may change the verdict.
         if (!planned.failures.empty() && !std::exchange(is_current, true)) {
             if (const auto current = co_await state->sync(); !current) co_return current.error();

@@ -58,6 +58,7 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
     void delay(const std::string& key);
     void arm();
     coord::Task<void> work(coord::Loop::Run run);
+    coord::Task<bool> end_abandoned();
     coord::Task<bool> end_failed();
     coord::Task<bool> end_expired();
     coord::Task<bool>
@@ -79,6 +80,7 @@ struct SessionKeeper::State : std::enable_shared_from_this<State> {
     coord::Deadlines<TimePoint> expiries;  // of sessions
     coord::Deadlines<TimePoint> delays;    // of keys
     std::set<std::string> suspects;        // sessions that seem to have a failed check
+    std::set<std::string> abandoned;       // sessions whose renewal is gone
     std::set<Dependency> dependencies;
     TimePoint tidy_at;
     bool has_checked_all = false;
@@ -105,6 +107,7 @@ void SessionKeeper::State::forget(std::string_view path) {
     const auto id = read_component(coord::node_name(path));
     if (!id) return;
     versions.erase(*id);
+    abandoned.insert(*id);
     expiries.erase(*id);
 }
 
@@ -179,14 +182,16 @@ void SessionKeeper::State::arm() {
     if (!renewals || !renewals->synced()) return;
     auto next = std::min(tidy_at, expiries.next().value_or(tidy_at));
     next = std::min(next, delays.next().value_or(next));
-    if (!suspects.empty() || store.records().events().size() > events_max) next = now();
+    if (!suspects.empty() || !abandoned.empty() || store.records().events().size() > events_max)
+        next = now();
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(next - now());
     loop.wake_after(std::clamp(left, std::chrono::milliseconds(0), look_every));
 }
 
 coord::Task<void> SessionKeeper::State::work(coord::Loop::Run run) {
     const auto self = shared_from_this();
-    const bool is_done = co_await end_failed() && co_await end_expired() && co_await end_delays() &&
+    const bool is_done = co_await end_abandoned() && co_await end_failed() &&
+                         co_await end_expired() && co_await end_delays() &&
                          co_await release_orphans() && co_await trim_events();
     if (!is_done && !run.has_ended()) loop.retry();
     arm();
@@ -210,6 +215,19 @@ coord::Task<bool> SessionKeeper::State::end_session(std::string id,
     expiries.erase(id);
     ended.add();
     coord::logger("agent.sessions").info("session ended id={} why=\"{}\"", id, why);
+    co_return true;
+}
+
+// An agent that lacks keys leaves the end of a session to the master.
+coord::Task<bool> SessionKeeper::State::end_abandoned() {
+    if (abandoned.empty()) co_return true;
+    const auto due = abandoned;
+    if (!co_await store.sync() || !renewals) co_return false;
+    for (const auto& id : due) {
+        const bool is_left = store.records().sessions().contains(id) && !versions.contains(id);
+        if (is_left && (!co_await store.end(id) || !renewals)) co_return false;
+        abandoned.erase(id);
+    }
     co_return true;
 }
 
@@ -257,11 +275,7 @@ coord::Task<bool> SessionKeeper::State::release_keys_of(std::string session) {
     if (!renewals) co_return false;
     if (record) co_return true;  // The session lives, but this agent cannot read it.
     if (record.error() != coord::Errc::no_node) co_return false;
-    for (const auto& locked : kv.locked_by(session)) {
-        const keys::KeyRange range{locked->key};
-        const auto loaded = co_await kv.load(range);
-        const auto held = kv.find(locked->key);
-        if (!loaded || !renewals || !held || !held->has_value()) co_return false;
+    for (const auto& held : kv.locked_by(session)) {
         std::vector<KvOperation> unlock;
         unlock.push_back({KvVerb::unlock, held->key, held->value, held->flags, 0, session});
         if (!co_await store.run(std::move(unlock)) || !renewals) co_return false;
@@ -323,6 +337,7 @@ void SessionKeeper::begin() {
     auto& state = *state_;
     assert(!state.renewals);
     state.is_master.set(1);
+    state.kv.lift_bound(true);
     state.tidy_at = state.now();
     state.loop.start_asleep();
     state.renewals.emplace(
@@ -341,12 +356,14 @@ void SessionKeeper::begin() {
 void SessionKeeper::end() {
     auto& state = *state_;
     state.is_master.set(0);
+    if (state.renewals) state.kv.lift_bound(false);
     state.loop.stop();
     state.renewals.reset();
     state.versions.clear();
     state.expiries.clear();
     state.delays.clear();
     state.suspects.clear();
+    state.abandoned.clear();
     state.dependencies.clear();
 }
 

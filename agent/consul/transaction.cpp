@@ -26,8 +26,8 @@ void require_absent(const std::string& path, std::vector<coord::Op>& ops) {
 }
 
 bool is_same(const keys::KvEntry& a, const keys::KvEntry& b) {
-    return a.value == b.value && a.absent_bytes == b.absent_bytes && a.flags == b.flags &&
-           a.session == b.session && a.lock_index == b.lock_index;
+    return a.value == b.value && a.flags == b.flags && a.session == b.session &&
+           a.lock_index == b.lock_index;
 }
 
 // One transaction: each operation sees what those before it have done.
@@ -71,6 +71,7 @@ private:
     std::vector<std::string> shown_;  // the keys of the results
     std::size_t shown_bytes_ = 0;
     bool is_full_ = false;
+    bool releases_ = false;
     KvPlan plan_;
 };
 
@@ -107,10 +108,7 @@ void KvPlanner::show(const std::string& key, bool with_value) {
         return fail("the results of this transaction exceed 32 MiB", false);
     }
     KvResult result{*draft(key).now};
-    if (!with_value) {
-        result.entry.value.clear();
-        result.entry.absent_bytes = 0;
-    }
+    if (!with_value) result.entry.value.clear();
     plan_.results.push_back(std::move(result));
     shown_.push_back(key);
 }
@@ -120,7 +118,6 @@ void KvPlanner::put(const KvOperation& operation) {
     if (!now) now.emplace();
     now->key = operation.key;
     now->value = operation.value;
-    now->absent_bytes = 0;
     now->flags = operation.flags;
     show(operation.key);
 }
@@ -161,6 +158,7 @@ void KvPlanner::unlock(const KvOperation& operation) {
         return fail("failed to unlock key " + in_quotes(operation.key) +
                     ", lock isn't held, or is held by another session");
     now->session.clear();
+    releases_ = true;
     put(operation);
 }
 
@@ -279,6 +277,8 @@ KvPlan KvPlanner::take() {
             ops.emplace_back(coord::SetDataOp{path, encode(*draft.now), before->version});
     }
     guard_keys();
+    // A server with little room on its disk still takes it then: see coord::need_of().
+    if (releases_) ops.emplace_back(coord::CheckOp{std::string(renewals_root)});
     return std::move(plan_);
 }
 
@@ -290,6 +290,15 @@ KvPlan plan(const std::vector<KvOperation>& operations,
     KvPlanner planner(keys, records);
     for (const auto& operation : operations) planner.add(operation);
     return planner.take();
+}
+
+std::vector<keys::KeyRange> ranges_in(const std::vector<KvOperation>& operations) {
+    std::vector<keys::KeyRange> ranges;
+    ranges.reserve(operations.size());
+    for (const auto& one : operations)
+        ranges.push_back(
+            {one.key, one.verb == KvVerb::get_tree || one.verb == KvVerb::remove_tree});
+    return ranges;
 }
 
 std::size_t wire_bytes(const std::vector<coord::Op>& ops) {

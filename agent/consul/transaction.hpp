@@ -83,6 +83,8 @@ struct KvPlan {
 KvPlan plan(const std::vector<KvOperation>& operations,
             const keys::KvEntries& keys,
             const ConsulRecords& records);
+// The keys that plan() looks at.
+std::vector<keys::KeyRange> ranges_in(const std::vector<KvOperation>& operations);
 
 // Returns the approximate size of a multi on the wire. Every server refuses more than 1 MiB.
 std::size_t wire_bytes(const std::vector<coord::Op>& ops);

@@ -195,7 +195,7 @@ coord::Task<std::string> Agent::reload(config::Config next) {
     self.config.access_control = next.access_control;
     note_open_access();
     self.config.grants = next.grants;
-    self.config.http.rate_limits = next.http.rate_limits;
+    self.config.rate_limits = next.rate_limits;
     const auto rights = permissions(self.config);
     self.process.faces.reload(rights);
     self.core.reload(rights);

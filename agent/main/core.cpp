@@ -8,6 +8,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace agent::main {
@@ -72,6 +73,9 @@ coord::ServerOptions Core::server_options(authority::HostMembership& membership)
     options.find_rights = [this](int socket, const coord::TlsPeer* certificate) {
         return gate_->meet(socket, certificate);
     };
+    options.find_rate_limit = [this](const auto& account) {
+        return gate_->find_rate_limit(account);
+    };
     options.find_account = [](int socket) { return host::account_of(host::find_caller(socket)); };
     return options;
 }
@@ -100,6 +104,13 @@ std::string Core::address() const {
 }
 
 std::uint64_t Core::member() const { return coord::number(embedded_->server().status().self); }
+
+bool Core::is_full() const {
+    const auto status = embedded_->server().status();
+    return std::ranges::any_of(status.members, [&](const auto& server) {
+        return server.member.id == status.self && server.is_full;
+    });
+}
 
 bool Core::has_leader() const {
     return embedded_ ? !embedded_->server().status().leader.empty() : !membership_.is_waiting();

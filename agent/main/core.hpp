@@ -70,6 +70,7 @@ public:
     [[nodiscard]] std::string address() const;  // for clients on this host
     [[nodiscard]] std::uint64_t member() const;
     [[nodiscard]] bool has_leader() const;
+    [[nodiscard]] bool is_full() const;  // Only for a server: its disk is below the reserve.
     [[nodiscard]] http::CoreDoor door();
     // Cheaper than the door's list, because it does not count the agents. Empty unless embedded.
     [[nodiscard]] std::function<coord::Task<coord::MembershipAnswer>()> server_list();

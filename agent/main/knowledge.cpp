@@ -3,6 +3,7 @@
 #include "agent/main/groups.hpp"
 #include "agent/main/options.hpp"
 #include "coord/base/log.hpp"
+#include "coord/server/member_lag.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -43,6 +44,12 @@ authority::ServerFallback* make_fallback(const Identity& self, coord::Client& cl
         authority::ServerFallbackOptions{.own = Core::dialled_address,
                                          .member = [&core] { return core.member(); },
                                          .leader = [&core] { return core.status(false).leader; },
+                                         .is_full = [&core] { return core.is_full(); },
+                                         .others_have_room =
+                                             [&core](const auto& list) {
+                                                 return coord::others_have_room(
+                                                     coord::MemberId{core.member()}, list);
+                                             },
                                          .list_servers = self.core.server_list()});
 }
 

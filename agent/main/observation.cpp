@@ -126,6 +126,7 @@ overview::HostWatchOptions Observation::host_options(const extension::Master& ma
             },
         .doubts_writes = [this] { return is_core_at_risk_ && self_.core.is_embedded(); }};
     if (!self_.core.is_alone()) options.try_write = [this] { return try_write(); };
+    options.uses_other_server = [this] { return known_.uses_other_server(); };
     return options;
 }
 

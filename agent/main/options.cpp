@@ -194,7 +194,7 @@ nss::NameLinkOptions name_link_options(const config::Config& config) {
 
 std::shared_ptr<const rights::Permissions> permissions(const config::Config& config) {
     return std::make_shared<const rights::Permissions>(
-        config.access_control.value(), config.grants, ::geteuid(), config.http.rate_limits);
+        config.access_control.value(), config.grants, ::geteuid(), config.rate_limits);
 }
 
 http::ServerOptions http_options(const config::Config& config, const NodeRecord& node) {

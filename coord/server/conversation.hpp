@@ -10,6 +10,7 @@
 #include "coord/base/client_rights.hpp"
 #include "coord/proto/records.hpp"
 #include "coord/proto/requests.hpp"
+#include "coord/server/caller_rates.hpp"
 #include "coord/server/fan_out_orders.hpp"
 #include "coord/tree/state_machine.hpp"
 
@@ -107,6 +108,8 @@ struct Conversation : std::enable_shared_from_this<Conversation> {
     // Reused for each write. `session` and `ids` are always the client's.
     Command command;
     ClientRights rights;
+    std::shared_ptr<CallerRate> rate;  // of its account, from its first request on
+    bool is_slowed = false;            // by its rate limit
     std::string greeting;           // a ConnectRequest that arrived before this server was serving
     std::optional<bool> read_only;  // as in the ConnectRequest; echoed in the response
     bool has_no_session = false;    // served read-only, under an id that only this server knows

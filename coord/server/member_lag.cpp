@@ -57,6 +57,7 @@ std::string_view find_lack(MemberId self,
     // Only the leader's list says how far a follower is.
     if (own == list.servers.end() || !own->behind)
         return "this server is not connected to a leader";
+    if (own->is_full) return "this server's disk is full";
     // The leader may be the next to stop. Then the others must be able to elect a new one.
     const auto is_cut_off = [&](const MemberStatus& other) {
         const auto listed =

@@ -147,6 +147,7 @@ bool RequestProcessor::is_overloaded() const {
 bool RequestProcessor::listens_to(const Conversation& conversation) const {
     if (conversation.phase == Phase::greeting) return true;
     if (conversation.phase != Phase::open || conversation.input_closed) return false;
+    if (conversation.is_slowed) return false;
     const auto waiting = conversation.requests.size();
     if (conversation.unsent_bytes() >= options_.output_pause_bytes) return false;
     // If many clients have large responses, slow them down instead of closing connections.
@@ -182,6 +183,7 @@ void RequestProcessor::take(Conversation& from, std::string_view frame) {
             return;
         }
     }
+    if (!from.has_feeds && op != OpCode::ping) pace(from, op, frame.size());
     const auto ruling = authorize(from.rights, op, in.rest());
     if (!ruling.is_allowed) {
         take_local(from, {xid, op, false, Errc::no_auth, {}, now_}, {});
@@ -202,6 +204,29 @@ void RequestProcessor::take(Conversation& from, std::string_view frame) {
         case RequestKind::sasl: take_last(from, xid, op, Errc::auth_failed); break;
         case RequestKind::unsupported: take_last(from, xid, op, Errc::unimplemented); break;
         case RequestKind::local: take_local(from, {xid, op, false, {}, {}, now_}, in.rest()); break;
+    }
+}
+
+// A connection is never left unread for so long that its session could expire.
+void RequestProcessor::pace(Conversation& from, OpCode op, std::size_t bytes) {
+    if (!from.rate) from.rate = rates_.find(from.account);
+    const auto until = from.rate->count(kind_of(op) == RequestKind::write, bytes, now_);
+    if (!until) return;
+    heard(from, now_);
+    from.is_slowed = true;
+    slowed_.emplace(std::min<Time>(*until, now_ + from.timeout / 4), from.weak_from_this());
+}
+
+void RequestProcessor::resume_slowed() {
+    rates_.tick(now_);
+    while (!slowed_.empty() && slowed_.begin()->first <= now_) {
+        const auto client = slowed_.extract(slowed_.begin()).mapped().lock();
+        if (!client || client->phase == Phase::gone) continue;
+        client->is_slowed = false;
+        // Its ping may wait behind many requests.
+        if (client->phase == Phase::open)
+            answer_ping(*client, {ping_xid, OpCode::ping, false, {}, {}, now_});
+        mark_dirty(*client);
     }
 }
 

@@ -29,6 +29,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -193,6 +194,8 @@ private:
     Errc open_feed(Conversation& who, const FollowRequest& request);
     [[nodiscard]] bool may_have_feeds(const Conversation& who) const;
     void end_unentitled_followers();
+    void pace(Conversation& from, OpCode op, std::size_t bytes);
+    void resume_slowed();
     void answer_watch_query(Conversation& to, const Request& request, std::string_view body);
     void answer_who_am_i(Conversation& to, const Request& request);
     void answer_waiting(Conversation& to);
@@ -269,8 +272,10 @@ private:
     std::optional<std::string> published_members_;  // the last list proposed in this term, if any
     std::vector<Command> spare_commands_;           // reused for the next entry
     Time applied_own_;  // when an entry of ours was last applied, or all were last sent
-    DiskSpace disk_space_ = DiskSpace::plenty;  // on the disks
-    bool is_full_ = false;                      // it was logged that the memory for znodes is full
+    CallerRates rates_{options_.find_rate_limit};
+    std::multimap<Time, std::weak_ptr<Conversation>> slowed_;  // until then
+    DiskSpace disk_space_ = DiskSpace::plenty;                 // on the disks
+    bool is_full_ = false;  // it was logged that the memory for znodes is full
     Fault full_{"coord.server", "core_memory_full", Severity::problem};
     std::int32_t format_;
     std::int32_t written_format_ = 0;  // the newest in the log; 0: unknown

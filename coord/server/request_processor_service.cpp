@@ -123,6 +123,7 @@ void RequestProcessor::tick(Time now) {
     }
     if (!may_join()) greet_waiting();
     end_unentitled_followers();
+    resume_slowed();
     // With a full disk, a server cannot take the first entry of a new leader. Its clients still live.
     const bool follows = standing_.role == Role::follower && standing_.leader != MemberId{0};
     if (service_ == Service::bridging && follows) report_touches();

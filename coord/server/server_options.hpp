@@ -60,6 +60,8 @@ struct ServerOptions : ServerLimits {
     // Returns the user of a local client: connections_per_address_max applies to each user. Empty:
     // it applies to the whole host.
     std::function<std::string(int socket)> find_account;
+    // Returns the requests a second that the clients of this account may send.
+    std::function<std::optional<unsigned>(const std::string& account)> find_rate_limit;
     // Milliseconds since 1970, for ctime and mtime. If empty, the system clock is used.
     std::function<std::int64_t()> wall_clock_ms;
 

@@ -21,9 +21,10 @@ bool is_below(std::string_view path, std::string_view top) {
     return path.starts_with(top) && (path.size() == top.size() || path[top.size()] == '/');
 }
 
-// A transaction that locks a key also writes here, to renew the session. Only agents write to these
-// znodes.
+// A transaction that locks a key also writes here, to renew the session, and one that releases a key
+// checks a znode here. Only agents write to these znodes.
 constexpr std::string_view renewals = "/roster/renewals";
+constexpr std::string_view consul_sessions = "/roster/consul/sessions";
 
 Purpose purpose_of(std::string_view path) {
     constexpr std::array<std::pair<std::string_view, Purpose>, 12> areas{{
@@ -69,7 +70,12 @@ public:
               size_of(request.path, request.data),
               purpose == Purpose::registration ? Purpose::health : purpose);
     }
-    void remove(const RemoveRequest& request) { replace(request.path, 0); }
+    void check(const RemoveRequest& request) { locks_key_ |= is_below(request.path, renewals); }
+    void remove(const RemoveRequest& request) {
+        ends_session_ |=
+            is_below(request.path, renewals) || is_below(request.path, consul_sessions);
+        replace(request.path, 0);
+    }
     // The size of ACLs is not tracked, so use the size of the request.
     void set_acl(std::string_view path, std::size_t bytes) {
         need_.purpose = purpose_of(path);
@@ -78,7 +84,8 @@ public:
 
     [[nodiscard]] WriteNeed need() const {
         auto need = need_;
-        if (locks_key_ && written_ <= lock_bytes_max)
+        if ((locks_key_ && written_ <= lock_bytes_max) ||
+            (ends_session_ && need.growth <= std::int64_t{lock_bytes_max}))
             need.purpose = std::max(need.purpose, Purpose::coordination);
         return need;
     }
@@ -104,6 +111,7 @@ private:
     std::size_t written_ = 0;
     WriteNeed need_;
     bool locks_key_ = false;
+    bool ends_session_ = false;  // It writes the session's keys again, without their locks.
 };
 
 void add_multi(std::string_view body, Sum& sum) {
@@ -116,6 +124,8 @@ void add_multi(std::string_view body, Sum& sum) {
             sum.change(*changes);
         } else if (op == OpCode::remove) {
             sum.remove(std::get<RemoveRequest>(request));
+        } else {
+            sum.check(std::get<RemoveRequest>(request));
         }
     }
 }

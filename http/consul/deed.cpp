@@ -81,7 +81,7 @@ public:
         if (operation.verb >= Verb::remove) return remove(key, "");
         if (operation.verb > Verb::unlock || is_renewal(operation)) return;
         auto& entry = last_[key] = about(key, "set");
-        entry.to = name_size(operation.value.size());
+        entry.to = name_size(operation.value);
         if (operation.verb == Verb::lock) entry.why = "held by a session";
         if (operation.verb == Verb::unlock) entry.why = "released from its session";
     }
@@ -97,7 +97,7 @@ private:
         return {.kind = Subject::key,
                 .key = key,
                 .what = std::string(what),
-                .from = old == before_.end() ? "" : name_size(old->second->size()),
+                .from = old == before_.end() ? "" : name_size(old->second->value),
                 .by = deed_.by,
                 .request = deed_.request};
     }
@@ -107,8 +107,7 @@ private:
         const auto old = before_.find(operation.key);
         return operation.verb == agent::consul::KvVerb::lock && !last_.contains(operation.key) &&
                old != before_.end() && old->second->session == operation.session &&
-               (old->second->has_value() ? old->second->value == operation.value
-                                         : old->second->size() == operation.value.size());
+               old->second->value == operation.value;
     }
 
     void remove(const std::string& key, std::string why) {
@@ -175,8 +174,8 @@ coord::Task<void> tell_journal(Api& api, const Request& request) {
     return tell_deed(api, request, std::move(deed));
 }
 
-std::string name_size(std::size_t bytes) {
-    return std::to_string(bytes) + (bytes == 1 ? " byte" : " bytes");
+std::string name_size(std::string_view value) {
+    return std::to_string(value.size()) + (value.size() == 1 ? " byte" : " bytes");
 }
 
 std::vector<agent::journal::Entry>

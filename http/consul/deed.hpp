@@ -23,7 +23,7 @@ agent::journal::Entry name_deed(const Request& request);
 coord::Task<void> tell_journal(Api& api, const Request& request);
 
 // "3 bytes". Values may be secret, so the journal has only their size.
-std::string name_size(std::size_t bytes);
+std::string name_size(std::string_view value);
 
 // A prefix with more keys gets one entry for all of them.
 inline constexpr std::size_t keys_named_max = 100;

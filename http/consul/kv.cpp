@@ -7,8 +7,8 @@
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
+#include "http/server/held_keys.hpp"
 #include "http/server/json.hpp"
-#include "http/server/key_values.hpp"
 #include "http/server/kv_view.hpp"
 #include "http/server/list_cache.hpp"
 #include "http/server/read.hpp"
@@ -20,9 +20,6 @@
 
 namespace http {
 namespace {
-
-// A read finds a value lacking. The client never gets this status.
-constexpr int value_is_absent = 507;
 
 Response missing() {
     Response response;
@@ -52,7 +49,6 @@ Answer read_one(const KvView& kv, const Request& request) {
     const auto entry = kv.find(request.parameter);
     if (!entry) return {kv.index(), missing()};
     const auto index = std::max<std::uint64_t>(1, static_cast<std::uint64_t>(entry->modify_index));
-    if (!entry->has_value()) return {index, plain(value_is_absent, {})};
     if (request.has("raw")) return {index, raw(*entry)};
     return {index, reply(request, json::array{encode_kv(*entry)})};
 }
@@ -67,14 +63,12 @@ struct KeyWriter {
     std::vector<std::shared_ptr<const agent::keys::KvEntry>> entries = {};
     std::size_t next = 0;
     std::string_view last = {};
-    bool lacks_value = false;
 
     bool step() {
         if (next == entries.size()) return true;
         const auto& entry = *entries[next++];
         if (who && who->is_hidden(agent::rights::Resource::key, entry.key)) return false;
         if (!is_keys) {
-            lacks_value = lacks_value || !entry.has_value();
             reply.add(encode_kv(entry));
             return false;
         }
@@ -90,7 +84,6 @@ struct KeyWriter {
     void finish(List& list) {
         if (who) list.extra = who->from;
         if (reply.empty() && !(is_keys && prefix.empty())) list.status = 404;
-        if (lacks_value) list.status = value_is_absent;
         list.body = std::make_shared<const Body>(list.status == 200 ? reply.finish().body : "");
         list.own_bytes = list.body->size();
     }
@@ -236,8 +229,8 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Change change)
     const bool pretty = request.has("pretty");
     auto deed = name_deed(request);
     const auto before = api.kv.find(request.parameter);
-    if (before) deed.from = name_size(before->size());
-    if (request.method != "DELETE") deed.to = name_size(request.body.size());
+    if (before) deed.from = name_size(before->value);
+    if (request.method != "DELETE") deed.to = name_size(request.body);
     auto note = co_await prepare_note(api, request, std::move(deed));
     std::function<coord::Task<Response>()> work =
         [&kv = api.stores.kv,
@@ -273,19 +266,20 @@ coord::Task<Response> get_kv(Api& api, const Request& request) {
         query.evaluate = [&kv = api.kv, &request] { return read_one(kv, request); };
     }
     auto& wanted = std::get<ReadOptions>(options);
-    if (!api.stores.kv.is_bounded() || request.has("keys"))
+    if (!api.stores.kv.is_bounded())
         co_return co_await read(api, request, wanted, std::move(query));
-    constexpr int attempts_max = 3;
+    // To list the names once is no reason to follow all values.
+    const auto keep = request.has("keys") && wanted.index == 0 ? agent::keys::Keep::briefly
+                                                               : agent::keys::Keep::always;
     const agent::keys::KeyRange range{request.parameter, tree};
-    for (int i = 0; i < attempts_max; ++i) {
-        if (auto refusal = co_await load_values(api, range)) co_return std::move(*refusal);
+    // A wider range may have held the keys at the first attempt.
+    for (int attempt = 0; attempt < 2; ++attempt, wanted.index = 0) {
+        auto held = co_await hold_keys(api, range, keep);
+        if (held.refusal) co_return std::move(*held.refusal);
         auto response = co_await read(api, request, wanted, query);
-        if (response.status != value_is_absent) co_return response;
-        wanted.index = 0;
+        if (!held.are_dropped()) co_return response;
     }
-    co_return plain(503,
-                    "These keys change faster than this agent can read them: ask a server, or "
-                    "raise catalog.key_bytes_max");
+    co_return refuse_large_keys();
 }
 
 coord::Task<Response> put_kv(Api& api, const Request& request) {
@@ -301,6 +295,8 @@ coord::Task<Response> put_kv(Api& api, const Request& request) {
     const auto& wanted = std::get<WriteOptions>(options);
     if (wanted.lock && request.parameter.size() > agent::keys::kv_key_bytes_max)
         co_return refuse_key();
+    auto held = co_await hold_keys(api, agent::keys::one_key(request.parameter));
+    if (held.refusal) co_return std::move(*held.refusal);
     if (wanted.lock) co_return co_await change_lock(api, request, wanted);
     Change change = [key = request.parameter, value = request.body, wanted](auto& kv,
                                                                             const auto& note) {
@@ -321,6 +317,9 @@ coord::Task<Response> delete_kv(Api& api, const Request& request) {
     Change change = [key = request.parameter, cas, tree](auto& kv, const auto& note) {
         return tree ? remove_keys_below(kv, key, note) : kv.remove(key, cas, note.make());
     };
+    const agent::keys::KeyRange range{request.parameter, tree};
+    auto held = co_await hold_keys(api, range);
+    if (held.refusal) co_return std::move(*held.refusal);
     std::string taken;
     if (tree) taken = co_await find_foreign_lock(api, request, request.parameter, tree);
     auto response = co_await carry_out(api, request, std::move(change));

@@ -8,6 +8,7 @@
 #include "http/server/api.hpp"
 #include "http/server/body_reader.hpp"
 #include "http/server/gate.hpp"
+#include "http/server/held_keys.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"
 #include "http/server/read.hpp"
@@ -162,9 +163,19 @@ coord::Task<Response> put_txn(Api& api, const Request& request) {
         if (!fault.empty()) malformed.failures.push_back({i, fault});
     }
     if (!malformed.failures.empty()) co_return encode_outcome(request, malformed);
+    const bool writes = !std::ranges::all_of(operations, only_reads);
+    auto held = co_await hold_keys(api,
+                                   agent::consul::ranges_in(operations),
+                                   writes ? agent::keys::Keep::briefly : agent::keys::Keep::always);
+    if (held.refusal) co_return std::move(*held.refusal);
+    if (!held.holds.empty()) {  // Only now does the view have all keys below the prefixes.
+        if (const auto refused = refuse_access(api, request, operations))
+            co_return reject(*refused);
+        if (held.are_dropped()) co_return refuse_large_keys();
+    }
     const auto taken = co_await find_taken(api, request, operations);
     PreparedNote note;
-    if (!std::all_of(operations.begin(), operations.end(), only_reads)) {
+    if (writes) {
         auto deed = name_deed(request);
         note = co_await prepare_note(api, request, std::move(deed));
     }

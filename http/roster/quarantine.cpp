@@ -44,7 +44,12 @@ coord::Task<Response> get_quarantine(StatusApi& api, const Request& request) {
 coord::Task<Response> put_quarantine_restore(StatusApi& api, const Request& request) {
     std::function<coord::Task<Response>()> work =
         [&api, id = request.parameter]() -> coord::Task<Response> {
-        if (api.parts.entries != nullptr && api.parts.entries->restore(id)) co_return Response{};
+        using enum agent::checks::EntryQuarantine::Restored;
+        const auto entry = api.parts.entries == nullptr ? unknown : api.parts.entries->restore(id);
+        if (entry == yes) co_return Response{};
+        if (entry == not_saved)
+            co_return plain(500,
+                            "The agent cannot write to its data directory: see 'roster status'");
         if (!api.parts.quarantine.holds(id))
             co_return plain(404,
                             (id.starts_with('/') ? "Entry \"" : "Check \"") + id +

@@ -1,5 +1,7 @@
 #include "http/server/throttle.hpp"
 
+#include "coord/base/caller_cost.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,10 +15,6 @@ constexpr std::chrono::seconds callers_compared_every{5};
 constexpr std::chrono::seconds busy_caller_named_for{15};
 constexpr std::chrono::seconds rate_burst{1};
 constexpr std::chrono::seconds rate_wait_max{5};
-// A read costs 1. A caller is busy from 100 writes, 2,000 reads or 1 MB a second on.
-constexpr std::size_t cost_of_write = 20;
-constexpr std::size_t bytes_per_cost = 500;
-constexpr std::size_t busy_cost_per_second = 2000;
 
 std::string caller_key(const Principal& who) {
     return who.token.empty() ? agent::host::account_of(who.caller) : who.token;
@@ -27,15 +25,6 @@ std::string name_for_limits(const Principal& who) {
     if (!who.token.empty()) return who.token;
     if (!who.caller.address.empty()) return who.caller.address;
     return who.caller.user ? who.caller.user_name : "unknown";
-}
-
-std::optional<unsigned> find_rate_limit(const Principal& who, const std::string& name) {
-    const auto& limits = who.from->rate_limits();
-    if (limits.empty()) return std::nullopt;
-    auto found = limits.find(name);
-    if (found == limits.end() && who.token.empty() && who.caller.user)
-        found = limits.find(std::to_string(*who.caller.user));
-    return found == limits.end() ? std::nullopt : std::optional(found->second);
 }
 
 }  // namespace
@@ -52,10 +41,12 @@ Urgency urgency_of(std::string_view pattern, const Request& request) {
                                                              "/v1/agent/service/deregister/",
                                                              "/v1/agent/service/maintenance/",
                                                              "/v1/catalog/deregister",
+                                                             "/v1/roster/core",
                                                              "/v1/roster/drain",
                                                              "/v1/roster/drain/",
                                                              "/v1/roster/overview",
                                                              "/v1/roster/ready",
+                                                             "/v1/session/destroy/",
                                                              "/v1/session/renew/"});
     constexpr auto data = std::to_array<std::string_view>({"/v1/agent/service/register",
                                                            "/v1/catalog/register",
@@ -67,24 +58,26 @@ Urgency urgency_of(std::string_view pattern, const Request& request) {
         return Urgency::other;
     const bool is_lock =
         (request.has("acquire") || request.has("release")) && request.body.size() <= lock_bytes_max;
-    return is_lock ? Urgency::other : Urgency::data;
+    if (!is_lock) return Urgency::data;
+    return request.has("release") ? Urgency::urgent : Urgency::other;
 }
 
 bool Throttle::needs_name(const Principal& who) const {
     if (!name_for_limits(who).empty()) return false;
     const auto known = callers_.find(caller_key(who));
-    if (known == callers_.end()) return !who.from->rate_limits().empty();
-    return known->second.name.empty() &&
-           (!who.from->rate_limits().empty() || known->second.cost >= busy_cost_per_second);
+    return known != callers_.end() && known->second.name.empty() &&
+           known->second.cost >= coord::busy_cost_per_second;
 }
 
 std::optional<Throttle::Clock::duration>
 Throttle::count(const Principal& who, Urgency urgency, std::size_t bytes, Clock::time_point now) {
     if (now - counted_since_ >= callers_compared_every) name_busiest(now);
-    auto& usage = callers_[caller_key(who)];
+    const auto caller = caller_key(who);
+    auto& usage = callers_[caller];
     if (usage.name.empty()) usage.name = name_for_limits(who);
-    usage.cost += (urgency == Urgency::data ? cost_of_write : 1) + bytes / bytes_per_cost;
-    const auto limit = find_rate_limit(who, usage.name);
+    usage.cost += coord::cost_of_request(urgency == Urgency::data, bytes);
+    ++usage.requests;
+    const auto limit = usage.limit = who.from->find_rate_limit(caller);
     if (!limit || urgency == Urgency::urgent) return Clock::duration();
     const auto paid_until =
         std::max(usage.paid_until, now) + Clock::duration(std::chrono::seconds(1)) / *limit;
@@ -103,17 +96,17 @@ void Throttle::name_busiest(Clock::time_point now) {
                                                   std::chrono::seconds(1));
     const auto most =
         std::ranges::max_element(callers_, {}, [](const auto& one) { return one.second.cost; });
-    if (most != callers_.end() && most->second.cost >= busy_cost_per_second * seconds)
-        busiest_.raise(
-            fmt::format(
-                "the caller {0} takes the most of its agent. To slow it down, set \"{0}\" = 50 "
-                "in [http.rate_limits] there, and run 'roster reload'",
-                most->second.name),
-            busy_caller_named_for);
+    if (most != callers_.end() && most->second.cost >= coord::busy_cost_per_second * seconds)
+        busiest_.raise(fmt::format("the caller {} takes the most of its agent{}",
+                                   most->second.name,
+                                   coord::advise_rate_limit(most->second.name,
+                                                            most->second.limit,
+                                                            most->second.requests / seconds)),
+                       busy_caller_named_for);
     std::erase_if(callers_, [now](const auto& one) {
         return one.second.cost == 0 && one.second.paid_until < now;
     });
-    for (auto& [key, usage] : callers_) usage.cost = 0;
+    for (auto& [key, usage] : callers_) usage.cost = usage.requests = 0;
 }
 
 void Throttle::Writes::give_turns() {

@@ -67,8 +67,10 @@ public:
 
 private:
     struct Usage {
-        std::string name;      // for http.rate_limits; empty: not known yet
+        std::string name;      // for rate_limits; empty: not known yet
         std::size_t cost = 0;  // since `counted_since_`
+        std::size_t requests = 0;
+        std::optional<unsigned> limit = {};
         Clock::time_point paid_until = {};
     };
     struct Waiter {
@@ -95,12 +97,10 @@ private:
     std::shared_ptr<Writes> writes_ = std::make_shared<Writes>();
     coord::Fault busiest_{"http.server", "caller_busy", coord::Severity::notice};
     coord::MetricSet metrics_;
-    coord::Counter delayed_{metrics_,
-                            "roster_http_rate_delayed_total",
-                            "Requests that have waited for http.rate_limits."};
-    coord::Counter refused_{metrics_,
-                            "roster_http_rate_refused_total",
-                            "Requests refused because of http.rate_limits."};
+    coord::Counter delayed_{
+        metrics_, "roster_http_rate_delayed_total", "Requests that have waited for rate_limits."};
+    coord::Counter refused_{
+        metrics_, "roster_http_rate_refused_total", "Requests refused because of rate_limits."};
 };
 
 }  // namespace http

@@ -3,8 +3,8 @@
 #include "agent/base/model/field_json.hpp"
 #include "http/server/api.hpp"
 #include "http/server/gate.hpp"
+#include "http/server/held_keys.hpp"
 #include "http/server/json.hpp"
-#include "http/server/key_values.hpp"
 #include "http/server/kv_view.hpp"
 #include "modules/page/listing.hpp"
 
@@ -25,7 +25,7 @@ struct KeyRow {
 json::object encode_row(const KeyRow& row) {
     json::object out{{"Key", text(row.name)}, {"Folder", row.entry == nullptr}};
     if (row.entry == nullptr) return out;
-    out["Bytes"] = row.entry->size();
+    out["Bytes"] = row.entry->value.size();
     out["Locked"] = !row.entry->session.empty();
     out["Index"] = static_cast<std::uint64_t>(row.entry->modify_index);
     return out;
@@ -41,8 +41,8 @@ json::object read_key(const Api& api, const Request& request) {
         auto out = encode_row(row);
         const auto value = agent::valid_utf8(row.entry->value, value_bytes_max);
         out["Value"] = value;
-        out["Cut"] = row.entry->size() > value_bytes_max || !row.entry->has_value();
-        out["Exact"] = row.entry->has_value() && value == row.entry->value;
+        out["Cut"] = row.entry->value.size() > value_bytes_max;
+        out["Exact"] = value == row.entry->value;
         out["Flags"] = std::to_string(row.entry->flags);  // JavaScript's numbers have 53 bits.
         return out;
     });
@@ -77,12 +77,14 @@ coord::Task<Response> get_keys(Api& api, const Request& request) {
     if (auto* refusal = std::get_if<Response>(&parsed)) co_return std::move(*refusal);
     if (!api.kv.synced())
         co_return plain(500, ApiError::no_leader, "this agent has not read the keys yet");
-    if (request.has("key")) {
-        const agent::keys::KeyRange range{std::string(request.query("key"))};
-        if (auto refusal = co_await load_values(api, range)) co_return std::move(*refusal);
-        co_return reply(request, read_key(api, request));
-    }
-    co_return reply(request, list_keys(api.kv, request, std::get<Listing>(parsed)));
+    const bool is_one = request.has("key");
+    const agent::keys::KeyRange range{std::string(request.query(is_one ? "key" : "prefix")),
+                                      !is_one};
+    auto held = co_await hold_keys(api, range);
+    if (held.refusal) co_return std::move(*held.refusal);
+    const auto found =
+        is_one ? read_key(api, request) : list_keys(api.kv, request, std::get<Listing>(parsed));
+    co_return held.are_dropped() ? refuse_large_keys() : reply(request, found);
 }
 
 }  // namespace http::page

@@ -1,6 +1,7 @@
 """The work of operators. Now and then two of them give the same command at once, or one presses Ctrl-C."""
 
 import asyncio
+import base64
 import contextlib
 import json
 import shutil
@@ -52,8 +53,9 @@ async def write(turn: Turn, host: Host, keys: Sequence[tuple[str, str]], value: 
 
 async def read_key(host: Host, key: tuple[str, ...]) -> None:
     (_, kind, name), world = key, host.world
-    path = {"kv": f"/v1/kv/{name}?raw&stale", "expect": "/v1/roster/expected", "drain": f"/v1/health/service/{name.partition('-')[0]}?stale",
-            "link": "/v1/roster/sites", "rule": "/v1/roster/sites", "vote": "/v1/roster/overview"}[kind]
+    path = {"kv": f"/v1/kv/{name}?stale{'&recurse' * (name == 'c')}", "expect": "/v1/roster/expected",
+            "drain": f"/v1/health/service/{name.partition('-')[0]}?stale", "link": "/v1/roster/sites", "rule": "/v1/roster/sites",
+            "vote": "/v1/roster/overview"}[kind]
     if not truth.is_settled(host):
         return
     asked = world.now
@@ -61,7 +63,7 @@ async def read_key(host: Host, key: tuple[str, ...]) -> None:
     if status not in (200, 404) or not truth.is_settled(host):
         return
     if kind == "kv":
-        values = [body.decode() if status == 200 else None]
+        values = [base64.b64decode(json.loads(body)[0]["Value"]).decode() if status == 200 else None]
     elif kind == "expect":
         values = [next((row["Expected"] for row in json.loads(body) if row["Service"] == name), None)]
     elif kind == "drain":  # It shows only while the instance is registered.

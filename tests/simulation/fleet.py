@@ -47,6 +47,8 @@ def write_settings(host: Host) -> None:
         text += f'alerts = {{ command = ["{PROGRAM}", "alert"], after = "{settings.alerts_after}s" }}\n'
     if world.has("asked") and host not in site.servers and not any(host in source.followers for source in site.sources):
         text += 'catalog.follow = "asked"\n'
+    if world.has("key-bound"):
+        text += "catalog.key_bytes_max = 1000\n"  # Two keys fit.
     if world.has("virtual") or world.has("connections"):
         close_hung = settings.hung * world.has("close-hung")
         text += f'connections = {{ virtual = true, close_dead = {json.dumps(world.has("connections"))}, close_hung = "{close_hung}s" }}\n'
@@ -67,7 +69,7 @@ def declare(instance: Instance) -> str:
     times = f'interval = "{half}s", timeout = "{half}s"'
     checks = {"http": f'{{ http = "http://127.0.0.1:{instance.port}/", {times} }}', "": "",
               "role": f'{{ tcp = ":{instance.port}", {times} }}, {{ args = ["{PROGRAM}", "role"], tag = "primary", {times} }}'}
-    meta = 'meta.dns-none-healthy = "all"\n' * truth.answers_with_unhealthy(instance)
+    meta = 'meta.dns-none-healthy = "all"\n' * truth.answers_with_unhealthy(instance) + 'meta.dns-floor = "60"\n' * truth.has_floor(instance)
     return f'[[service]]\nname = "{instance.service}"\nid = "{instance.id}"\nport = {instance.port}\n{meta}check = [{checks[instance.check]}]\n'
 
 

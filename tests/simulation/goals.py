@@ -21,7 +21,7 @@ OUT_OF_REACH = {
         "container_unreadable container_left_out kubernetes_refused kubernetes_left_out kubernetes_merged consul_refused consul_left_out import_refused "
         "address_lost address_loopback policy_invalid tree_forbidden imports_left_out",
     "it needs far more data": "virtual_range_full virtual_range_too_small core_memory_full keys_large caller_busy",
-    "it needs a bug of the agent": "entry_quarantined",
+    "it needs a bug of the agent": "entry_quarantined quarantine_not_saved",
     "it needs a master that still reports, but cannot do its work": "job_stuck virtual_addresses_missing virtual_addresses_not_written",
     "it needs programs that the simulator does not play": "dns_answer_filtered share_failing restart_failed ensemble_too_old",
 }

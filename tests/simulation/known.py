@@ -27,7 +27,6 @@ KNOWN = [
 
 # The same issues name these faults too. They need neither systemd nor a real kernel, but no step causes them, or no rule notices them.
 UNDETECTED = [
-    "The instances of a server with a full disk stay in the answers when they fail or are drained (issue 71).",
     "A site whose link is down ignores the --until of another site's drain (issue 72).",
     "`roster bridge remove` deletes the only instance of a host that has not moved (issue 72).",
     "`roster import consul --overwrite` brings deleted keys and tokens back (issue 72).",

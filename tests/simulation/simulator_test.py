@@ -179,6 +179,37 @@ class Mended(unittest.TestCase):
             plan = make(("disk_full", 1, 50, FULL), *(("program_ends", 5, 30, own) for own in range(3)), sites=((6, 3),), features=["invited"])
             self.assert_holds(plan, "problem disk_full")
 
+    def test_a_server_with_a_full_disk_still_takes_its_ended_instance_out(self):
+        async def script(turn):
+            full = turn.site.servers[1]
+            instance, = (each for each in find_instances(turn, "web") if each.host is full)
+            filling = turn.world.simulator.spawn(faults.fill_disks(turn, [full]))
+            await asyncio.sleep(20)
+            with turn.world.fault("returned", {"web"}):
+                instance.change(state="ended")
+                await asyncio.sleep(10)
+                answers.append(full.address in await read_addresses(turn.site.servers[0], "web.service"))
+                instance.change(state="serving")
+            await filling
+
+        answers = []
+        with mock.patch.dict(KINDS, script=script):
+            self.assert_holds(make(("script", 1, 45, FULL), sites=((3, 3),), features=["invited"]), "problem disk_full")
+        self.assertEqual(answers, [False])
+
+    def test_a_floor_keeps_failing_instances_but_no_ended_ones(self):
+        async def script(turn):
+            with turn.world.fault("returned", {"web"}):
+                for state in ("failing", "ended", "serving"):
+                    for instance in find_instances(turn, "web"):
+                        instance.change(state=state)
+                    await asyncio.sleep(20)
+                    sizes.append(len(await read_addresses(turn.site.hosts[-1], "web.service")))
+
+        sizes = []
+        self.assert_script_holds(script, 1, features=["floor"])
+        self.assertEqual(sizes, [2, 0, 3])
+
     def test_a_revocation_that_its_server_has_not_finished_can_be_repeated(self):
         async def revoke(turn):
             server, host = turn.site.hosts

@@ -99,6 +99,18 @@ def answers_with_unhealthy(instance: Instance) -> bool:
     return instance.service == "web" and instance.host.world.has("none-healthy")
 
 
+def has_floor(instance: Instance) -> bool:
+    return instance.service == "web" and instance.host.world.has("floor")
+
+
+def may_be_under_floor(instance: Instance) -> bool:
+    """Whether the floor may keep it while its check fails. It never needs to if all others serve."""
+    others = [other for other in instance.host.world.instances if other.service == instance.service and other is not instance]
+    nearby = [other for other in others if other.host.site is instance.host.site and not other.is_copy]
+    are_enough = len(nearby) > 1 and all(is_expected(other, other.host) and is_at_rest([other], instance.host) for other in nearby)
+    return has_floor(instance) and not are_enough
+
+
 def publishers(instance: Instance) -> list[Host]:
     """Returns the hosts whose agents write this instance into the tree."""
     return instance.source.followers if instance.source else [instance.host]
@@ -170,7 +182,7 @@ def find_defect(instance: Instance, client: Host) -> str:
         return "role" if instance.check == "role" and not instance.is_primary else ""
     if instance.state == "local":
         return "setup" if is_followed and client is not host else "unchecked"
-    if instance.state != "ended" and (instance.check not in ("http", "role") or not is_followed):
+    if instance.state != "ended" and (instance.check not in ("http", "role") or not is_followed or may_be_under_floor(instance)):
         return "unchecked"
     if instance.source and (instance.source.state or not is_followed):
         return "source"

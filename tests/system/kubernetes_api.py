@@ -240,9 +240,13 @@ class Mock(Serving, http.server.ThreadingHTTPServer):
     def await_watch(self):
         wait_until("the agent watches", self.watches.qsize)
 
+    @staticmethod
+    def name_pod(address):
+        return "web-" + address.split(".")[-1]
+
     def page(self, number):
         address = self.addresses[number]
-        pod = "web-" + address.split(".")[-1]
+        pod = self.name_pod(address)
         more = {"continue": f"{self.version}/{number + 1}+="} if number + 1 < len(self.addresses) else {}
         return {"kind": "EndpointSliceList", "apiVersion": "discovery.k8s.io/v1", "metadata": {"resourceVersion": str(self.version), **more}, "items": [{
             "metadata": {"name": pod, "namespace": "shop", "uid": pod, "resourceVersion": str(self.version),
@@ -259,6 +263,7 @@ class Mock(Serving, http.server.ThreadingHTTPServer):
 
 
 class MockRequest(http.server.BaseHTTPRequestHandler):
+    disable_nagle_algorithm = True
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):

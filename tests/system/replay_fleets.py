@@ -122,10 +122,10 @@ class Host:
     def megabytes(self):
         return int(pathlib.Path(f"/proc/{self.process.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
 
-    def packets(self):
-        """How many it has received."""
+    def received(self):
+        """How many bytes and packets it has received."""
         line = next(line for line in pathlib.Path(f"/proc/{self.process.pid}/net/dev").read_text().splitlines() if "eth0" in line)
-        return int(line.split(":")[1].split()[1])
+        return [int(count) for count in line.split(":")[1].split()[:2]]
 
     def leader(self):
         reply = self.request("GET", "/v1/status/leader")
@@ -134,6 +134,7 @@ class Host:
 
 class RosterHost(Host):
     domain = "roster.internal"
+    access_control = "off"
 
     def configure(self):
         servers = [host.address for host in self.fleet.servers]
@@ -143,7 +144,7 @@ class RosterHost(Host):
             node = "{self.name}"
             address = "{self.address}"
             data_dir = "{self.folder}/data"
-            access_control = "off"
+            access_control = "{self.access_control}"
             leave_on_terminate = false
             http.listen = ["{self.address}:8500"]
             dns.listen = ["{self.address}:8600"]

@@ -140,11 +140,11 @@ def missing_names(kind):
     with Fleet(kind, agents=1) as fleet:
         agent, server = fleet.start().agents[0], fleet.servers[0]
         fleet.serve([agent])
-        before = server.packets()
+        before = server.received()[1]
         for number in range(500):
             agent.ports(f"missing{number}")
             ask(agent.address, 8600, f"{number % 250}.0.77.10.in-addr.arpa", kind=12)
-        packets = server.packets() - before
+        packets = server.received()[1] - before
         return packets < 250, f"1,000 queries sent {packets} packets to the server"
 
 
@@ -212,10 +212,13 @@ def oversized_data(kind):
                         writer.request("PUT", "/v1/agent/service/register", {"Name": "large", "Meta": {"key": "x" * 513}}).status]
             for number in range(120):
                 writer.put(f"/v1/kv/many/{number}", bytes(500_000))
+            for first in range(0, 64_000, 64):
+                writer.put("/v1/txn", [{"KV": {"Verb": "set", "Key": f"small/{number}"}} for number in range(first, first + 64)])
             wait_until("it has caught up", other.works)
         growth, refused = other.megabytes() - before, sum(status >= 400 for status in refusals)
         is_whole, text = client.saw(1)
-        return is_whole and refused == 3 and growth < 20, f"{refused} of 3 bad writes refused; 60 MB of keys grew another agent by {growth:.0f} MB; {text}"
+        seen = f"{refused} of 3 bad writes refused; 60 MB and 64,000 keys grew another agent by {growth:.0f} MB; {text}"
+        return is_whole and refused == 3 and growth < 10, seen
 
 
 def expire_certificates(fleet, set_ahead):
@@ -256,15 +259,16 @@ class Pods(contextlib.ExitStack):
     def __init__(self, count, followers=1):
         super().__init__()
         folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
-        addresses = [f"127.0.1.{number}" for number in range(1, count + 1)]
+        addresses = [f"127.0.{1 + number // 250}.{1 + number % 250}" for number in range(count)]
         self.listeners = {address: self.enter_context(socket.create_server((address, 8080), backlog=1000)) for address in addresses}
         self.api = self.enter_context(kubernetes_api.Mock(*self.listeners))
+        self.api.name_pod = lambda address: "web-" + address.replace(".", "-")
         self.agent = self.enter_context(Agent("--node", "client"))
         settings = {"kubeconfig": self.api.kubeconfig(folder / "kubeconfig")}
         self.followers = []
         for number in range(followers):
             self.followers.append(self.enter_context(kubernetes_api.agent(folder, f"follower{number}", self.agent, kubernetes=settings, session_timeout="4s")))
-            wait_until("the pods are answered", lambda: len(self.ports()) == count)
+            wait_until("the pods are answered", lambda: len(self.agent.healthy_ports("web")) == count)
 
     def ports(self):
         return ask("127.0.0.1", self.agent.dns_port, "web.service.roster.internal") or []

@@ -1,18 +1,20 @@
 #!/usr/bin/python3
 """The quick replays of public outages, and what else must hold when data is wrong or one caller takes everything."""
 
+import concurrent.futures
 import json
 import re
 import resource
 import signal
 import socket
+import subprocess
 import unittest
 
 import cases
 import machines
 from replay_fleets import HERE, Fleet, RosterHost
 from replays import REPLAYS, TTL_CHECK, Pods, register_marked, supervise
-from roster import pause, wait_until
+from roster import fill_disk, pause, wait_until
 
 
 class Replays(unittest.TestCase):
@@ -94,6 +96,22 @@ class Restores(Case):
         fleet.serve([server], "new")
         fleet.await_answers(lambda found: found == [earlier])
 
+    def test_the_drain_of_a_backup_does_not_return_while_the_hosts_agent_is_down(self):
+        fleet = self.fleet(agents=1).start()
+        server, agent = fleet.hosts
+        port, = fleet.serve([agent])
+        agent.put(f"/v1/roster/drain/web-{port}")
+        fleet.await_answers(lambda found: not found)
+        (fleet.folder / "backup").write_bytes(server.request("GET", "/v1/snapshot?consistent").body)
+        self.assertEqual(agent.request("DELETE", f"/v1/roster/drain/web-{port}").status, 200)
+        fleet.await_answers(lambda found: found == [port])
+
+        agent.kill()
+        server.restore(fleet.folder / "backup")
+        wait_until("it writes again", server.works, 30)
+        fleet.serve([server], "new")
+        self.assertEqual(server.ports(), [port])
+
     def test_a_drain_stays_that_the_hosts_agent_has_not_seen(self):
         fleet = self.fleet(agents=1).start()
         server, agent = fleet.hosts
@@ -124,12 +142,46 @@ class CutLinks(Case):
         wait_until("its agent has returned", lambda: cut.request("GET", "/v1/snapshot").status == 200, 60, every=0.2)
 
 
+class FullDisks(Case):
+    def start(self, servers):
+        fleet = self.fleet(servers=servers, agents=0)
+        for host in fleet.hosts:
+            (host.folder / "data").mkdir()
+            machines.run("mount", "-t", "tmpfs", "-o", "size=96m,mode=700", "none", host.folder / "data")
+            fleet.callback(machines.run, "umount", "--lazy", host.folder / "data")
+        return fleet.start()
+
+    def test_a_full_server_takes_its_failed_instance_out_and_says_what_is_wrong(self):
+        fleet = self.start(3)
+        full = fleet.hosts[0]
+        failing, *others = fleet.serve(fleet.hosts, **TTL_CHECK)
+        fill_disk(full.folder / "data/filler", 0)
+        wait_until("status tells of it", lambda: full.works() and fleet.hosts[1].reports("disk_full"), 60, every=0.5)
+
+        full.put(f"/v1/agent/check/fail/service:web-{failing}")
+        fleet.await_answers(lambda found: found == sorted(others))
+        wait_until("it claims no refusal", lambda: not full.request("GET", "/v1/roster/overview").json()["Core"]["RefusesWrites"], 30, every=0.5)
+        self.assertNotEqual(full.roster("ready", "--synced").returncode, 0)
+
+        (full.folder / "data/filler").unlink()
+        wait_until("its agent has returned", lambda: full.request("GET", "/v1/snapshot").status == 200, 60, every=0.2)
+
+    def test_locks_are_released_while_keys_are_refused(self):
+        host, = self.start(1).hosts
+        fill_disk(host.folder / "data/filler", 28 << 20)
+        wait_until("keys are refused", lambda: not host.works(), 30, every=0.2)
+        one, other = (host.request("PUT", "/v1/session/create", {"Checks": [], "LockDelay": "0s"}).json()["ID"] for _ in range(2))
+
+        for path in (f"kv/lock?acquire={one}", f"kv/lock?release={one}", f"kv/lock?acquire={other}", f"session/destroy/{other}", f"kv/lock?acquire={one}"):
+            self.assertEqual(host.request("PUT", f"/v1/{path}").body.strip(), b"true", path)
+
+
 class Sources(Case):
     def test_a_scale_down_on_purpose_ends_with_the_ports_and_one_missing_pod_goes_at_once(self):
-        with Pods(250) as pods:
+        with Pods(1000) as pods:
             first, *others = pods.listeners
             pods.relist(*others)
-            wait_until("the one pod has gone", lambda: len(pods.agent.healthy_ports("web")) == 249)
+            wait_until("the one pod has gone", lambda: len(pods.agent.healthy_ports("web")) == 999)
             self.assertNotIn("source_shrunk", pods.problems())
 
             for address in others[4:]:
@@ -205,42 +257,121 @@ class BadRecords(Case):
         self.assertEqual(self.left_out(), [])
 
 
+class LeftOut(Case):
+    """Nothing fails open. The file of crashes is written here, so that any entry can be left out."""
+
+    def leave_out(self, host, path):
+        host.stop()
+        (host.folder / "data/entry-crashes").write_text(f"0 {path}\n" * 3)
+        host.start()
+        wait_until("it is left out", lambda: path.encode() in host.request("GET", "/v1/roster/quarantine").body, 30)
+        wait_until("it writes again", host.works, 30)
+
+    def test_the_drains_of_a_list_and_of_a_host_hold(self):
+        fleet = self.fleet().start()
+        server, one, other = fleet.hosts
+        serving, drained, _ = fleet.serve(fleet.hosts)
+        one.put(f"/v1/roster/drain/web-{drained}")
+        other.put(f"/v1/roster/drain?node={other.name}")
+        fleet.await_answers(lambda found: found == [serving])
+
+        self.leave_out(one, f"/roster/drained/{one.name}")
+        self.leave_out(server, f"/roster/nodes/{other.name}")
+        later = fleet.serve([one])
+        self.assertEqual([host.ports() for host in fleet.hosts], [sorted([serving, *later])] * 3)
+
+    def test_the_locks_of_a_session_stay(self):
+        server, = self.fleet(agents=0).start().hosts
+        owner, rival = (server.request("PUT", "/v1/session/create", {"Checks": []}).json()["ID"] for _ in range(2))
+        server.put(f"/v1/kv/lock?acquire={owner}")
+
+        self.leave_out(server, f"/roster/consul/sessions/{owner}")
+        timed = server.request("PUT", "/v1/session/create", {"Checks": [], "TTL": "10s"}).json()["ID"]
+        wait_until("the master has done its work", lambda: not server.request("GET", f"/v1/session/info/{timed}").json(), 40, every=0.5)
+        self.assertNotEqual(server.request("PUT", f"/v1/kv/lock?acquire={rival}").body.strip(), b"true")
+        self.assertEqual(server.request("GET", "/v1/kv/lock").json()[0]["Session"], owner)
+
+    def test_a_policy_that_denies_lets_its_tokens_do_nothing(self):
+        fleet = self.fleet(agents=0)
+        server, = fleet.hosts
+        server.access_control, server.more = "on", f'grant = [{{ address = "{HERE}/32", may = ["operate"] }}]'
+        fleet.start()
+        policies = [server.request("PUT", "/v1/acl/policy", {"Name": name, "Rules": f'key_prefix "{prefix}" {{ policy = "{name}" }}'}).json()["ID"]
+                    for name, prefix in (("read", ""), ("deny", "secret"))]
+        token = server.request("PUT", "/v1/acl/token", {"Policies": [{"ID": policy} for policy in policies]}).json()["SecretID"]
+        server.put("/v1/kv/secret")
+
+        def read():
+            return [server.request("GET", f"/v1/kv/{key}?token={token}").status for key in ("works", "secret")]
+
+        self.assertEqual(read(), [200, 403])
+        self.leave_out(server, f"/roster/acl/policy-{policies[1]}")
+        self.assertEqual(read(), [403, 403])
+
+
+def count_keys(host):
+    return int(re.search(rb"^roster_kv_entries (\d+)", host.request("GET", "/metrics").body, re.M)[1])
+
+
 class Keys(Case):
-    def test_an_agent_keeps_the_values_that_its_host_has_asked_for(self):
+    def test_an_agent_follows_only_the_keys_that_its_host_has_asked_for(self):
         fleet = self.fleet(agents=1, settings='catalog.follow = "asked"').start()
         server, agent = fleet.hosts
         for key in ("read", "unread", "app/a", "in-transaction"):
             server.put(f"/v1/kv/{key}", b"old")
-        session = server.request("PUT", "/v1/session/create").json()["ID"]
-        server.put(f"/v1/kv/lock?acquire={session}", b"owner")
         self.assertEqual(agent.request("GET", "/v1/kv/read?raw&consistent").body, b"old")
+        self.assertEqual(agent.request("GET", "/v1/kv/missing").status, 404)
         self.assertEqual([entry["Value"] for entry in agent.request("GET", "/v1/kv/app/?recurse").json()], ["b2xk"])
         done = agent.request("PUT", "/v1/txn", [{"KV": {"Verb": "get", "Key": "in-transaction"}}])
         self.assertEqual(done.json()["Results"][0]["KV"]["Value"], "b2xk")
-        agent.put(f"/v1/session/destroy/{session}")
-        self.assertEqual(server.request("GET", "/v1/kv/lock?raw&consistent").body, b"owner")
+        self.assertIn("unread", agent.request("GET", "/v1/kv/?keys").json())
+        wait_until("it has forgotten what it has only listed or written", lambda: count_keys(agent) == 3, 30, every=0.5)
+
+        before = agent.received()[0]
+        for number in range(100):
+            server.put(f"/v1/kv/other/{number}", bytes(100_000))
         for key in ("read", "app/b"):
-            agent.put(f"/v1/kv/{key}", b"new")
+            server.put(f"/v1/kv/{key}", b"new")
+        wait_until("it has the changes", lambda: count_keys(agent) == 4)
+        self.assertLess(agent.received()[0] - before, 1e6)
 
         server.kill()
         self.assertEqual([agent.request("GET", f"/v1/kv/{key}?raw").body for key in ("read", "app/a", "app/b")], [b"new", b"old", b"new"])
-        self.assertEqual(agent.request("GET", "/v1/kv/unread").status, 500)
-        self.assertEqual(agent.request("GET", "/v1/kv/missing").status, 404)
+        self.assertEqual([agent.request("GET", f"/v1/kv/{key}").status for key in ("unread", "missing", "app/c")], [500, 404, 404])
+
+    def test_such_an_agent_knows_the_locks_and_keys_of_others_when_it_needs_them(self):
+        server, agent = self.fleet(agents=1, settings='catalog.follow = "asked"').start().hosts
+        releasing, deleting = (server.request("PUT", "/v1/session/create", {"Behavior": way}).json()["ID"] for way in ("release", "delete"))
+        for key, session in (("stays", releasing), ("goes", deleting), ("locked", deleting)):
+            server.put(f"/v1/kv/{key}?acquire={session}", b"owner")
+        server.put("/v1/kv/tree/a")
+
+        agent.put("/v1/kv/locked", b"new")
+        self.assertEqual(server.request("GET", "/v1/kv/locked?consistent").json()[0]["Session"], deleting)
+        self.assertEqual(agent.request("DELETE", "/v1/kv/tree/?recurse").status, 200)
+        agent.put(f"/v1/session/destroy/{deleting}")
+        self.assertEqual(server.request("GET", "/v1/kv/?keys&consistent").json(), ["stays", "works"])
+        self.assertLessEqual(count_keys(agent), 1, "the master has ended the session")
+        self.assertIn("stays", agent.roster("locks").stdout)
 
     def test_a_watched_prefix_cannot_fill_the_memory_and_status_names_it(self):
         fleet = self.fleet(agents=1, settings="catalog.key_bytes_max = 1_000_000").start()
         server, agent = fleet.hosts
+        server.put("/v1/kv/unread")
+        wait_until("it has all keys", lambda: count_keys(agent) == 2)
+        self.assertEqual(agent.request("GET", "/v1/kv/works").status, 200)
+        index = agent.request("GET", "/v1/kv/many/?keys&separator=/").index
+        server.put("/v1/kv/many/a/0")
+        index = agent.request("GET", f"/v1/kv/many/?keys&separator=/&index={index}").index
 
-        def in_memory():
-            return float(re.search(rb"^roster_kv_value_bytes (\S+)", agent.request("GET", "/metrics").body, re.M)[1])
-
-        agent.request("GET", "/v1/kv/many/?recurse")
-        for number in range(160):
-            server.put(f"/v1/kv/many/{number}", bytes(500_000))
-        self.assertEqual(len(agent.request("GET", "/v1/kv/many/?keys&consistent").json()), 160)
-        self.assertLess(in_memory(), 70e6)
-        self.assertEqual({len(entry["Value"]) for entry in agent.request("GET", "/v1/kv/many/?recurse").json()}, {666_668})
-        wait_until("it has dropped values again", lambda: in_memory() < 70e6)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            watch = pool.submit(agent.request, "GET", f"/v1/kv/many/?keys&separator=/&index={index}")
+            for number in range(560):
+                server.put(f"/v1/kv/many/a/{number}", bytes(500_000))
+            self.assertIn(watch.result().status, (200, 413))
+        self.assertEqual(agent.request("GET", "/v1/kv/many/?recurse").status, 413)
+        wait_until("it has only the key that its host has read", lambda: count_keys(agent) == 1, 30)
+        self.assertEqual(len(agent.request("GET", "/v1/kv/many/a/7?raw").body), 500_000)
         line = wait_until("status names them", lambda: next((line for line in agent.lines() if line["Problem"] == "keys_large"), None), 30, every=0.5)
         self.assertIn("many/", json.dumps(line))
         self.assertIn(HERE, json.dumps(line))
@@ -251,7 +382,7 @@ class Callers(Case):
         fleet = self.fleet(agents=0).start()
         host = fleet.servers[0]
         port, = fleet.serve([host], **TTL_CHECK)
-        host.more = f'http.rate_limits = {{ "{HERE}" = 1 }}'
+        host.more = f'rate_limits = {{ "{HERE}" = 1 }}'
         host.configure()
         reloaded = host.roster("reload")
         self.assertEqual((reloaded.returncode, reloaded.stderr), (0, ""))
@@ -266,6 +397,25 @@ class Callers(Case):
         host.configure()
         self.assertEqual(host.roster("reload").returncode, 0)
         self.assertEqual(host.request("GET", "/v1/kv/color?raw").body, b"blue")
+
+    def test_a_client_of_zookeeper_is_named_and_slowed_down_and_keeps_its_session(self):
+        host, = self.fleet(agents=0).start().hosts
+        script = ("from kazoo.client import KazooClient as K; c = K('127.0.0.1:2181', timeout=5); c.start(); c.create('/flood', ephemeral=True)\n"
+                  "while True: [each.get() for each in [c.set_async('/flood', b'') for _ in range(1000)]]")
+        flood = self.enterContext(subprocess.Popen(["ip", "netns", "exec", host.machine.namespace, "/usr/bin/python3", "-c", script]))
+        self.addCleanup(flood.kill)
+        wait_until("status names it", lambda: "ZooKeeper client of user 0" in json.dumps(host.lines()), 30, every=0.5)
+
+        host.more = "rate_limits = { root = 10, no-such-user = 1 }"
+        host.configure()
+        self.assertEqual(host.roster("reload").returncode, 0)
+        wait_until("it is busy no more", lambda: not host.reports("caller_busy"), 60, every=1)
+        self.assertIsNone(flood.poll())
+        self.assertIn("no-such-user", json.dumps(host.lines()))
+
+        host.more = 'rate_limits = { "10.0.0.0/8" = 10 }'
+        host.configure()
+        self.assertNotEqual(host.roster("reload").returncode, 0)
 
 
 class Floors(Case):

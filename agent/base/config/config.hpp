@@ -67,7 +67,8 @@ struct Config {
     CatalogConfig catalog;
     ConnectionsConfig connections;
     AlertsConfig alerts;
-    std::vector<Grant> grants;                 // [[grant]]
+    std::vector<Grant> grants;  // [[grant]]
+    RateLimits rate_limits;
     std::vector<ServiceDefinition> services;   // [[service]]
     std::vector<CheckDefinition> node_checks;  // [[check]]
     std::vector<SinkConfig> sinks;             // [[sink]]

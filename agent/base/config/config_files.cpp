@@ -29,8 +29,8 @@ constexpr std::array reloaded{"access_control",
                               "grant",
                               "http.allow",
                               "http.allow_register",
-                              "http.rate_limits",
                               "log",
+                              "rate_limits",
                               "service",
                               "sink"};
 
@@ -137,10 +137,7 @@ std::vector<std::string> ConfigFiles::awaiting_restart() const {
             return one.is_reloaded && one.key == table;
         };
         return std::ranges::any_of(reloaded,
-                                   [&](auto one) {
-                                       return one == table || one == key ||
-                                              key.starts_with(std::string(one) + ".");
-                                   }) ||
+                                   [&](auto one) { return one == table || one == key; }) ||
                std::ranges::any_of(module_sections().present, is_of_module);
     });
     return keys;

@@ -62,7 +62,6 @@ void read_http(TableReader& in, Config& config) {
             http.clients_bytes_max,
             integer<std::size_t>(1 << 24, std::int64_t{1} << 40));
     in.take("service_metrics_max", http.service_metrics_max, integer<std::size_t>(0, 10'000));
-    in.take_map("rate_limits", http.rate_limits, integer<unsigned>(1, 1'000'000));
     in.take_map("response_headers", http.response_headers, text());
     in.take_list("names",
                  http.names,
@@ -295,6 +294,7 @@ Config read_config(TableReader& in) {
     read_section(in, "connections", config.connections, read_connections);
     read_section(in, "alerts", config.alerts, read_alerts);
     read_grants(in, config.grants);
+    read_rate_limits(in, config.rate_limits);
     read_sinks(in, config.sinks);
     read_module_sections(in, config);
     ServicesFile declared;

@@ -84,6 +84,20 @@ void read_allowed_networks(TableReader& in, std::vector<Grant>& grants) {
     grant("allow_register", {{Right::Kind::read}, {Right::Kind::register_services, "*"}});
 }
 
+void read_rate_limits(TableReader& in, RateLimits& limits) {
+    in.take_map("rate_limits", limits, integer<unsigned>(1, 1'000'000));
+    for (const auto& [caller, limit] : limits) {
+        const bool is_wrong_address =
+            caller.find('.') != std::string::npos &&
+            caller.find_first_not_of("0123456789.") == std::string::npos &&
+            !net::is_ip_address(caller);
+        if (caller.empty() || is_wrong_address || caller.find_first_of("/*?") != std::string::npos)
+            in.report("rate_limits: \"" + caller +
+                          "\" must be one user, one address, or the AccessorID of a token",
+                      "rate_limits");
+    }
+}
+
 void read_grants(TableReader& in, std::vector<Grant>& grants) {
     for (const auto* table : in.take_tables("grant")) {
         auto reader = in.inner(*table, "grant");

@@ -14,6 +14,7 @@ namespace {
 constexpr std::chrono::milliseconds look_at_own_server_every{500};
 constexpr std::chrono::milliseconds election_lasts_max{1500};
 constexpr std::chrono::seconds leader_is_steady_after{5};
+constexpr std::chrono::seconds full_server_left_every{30};  // if no other server takes the session
 
 std::vector<std::string> list_linked(const coord::MembershipAnswer& list, std::uint64_t own) {
     std::vector<std::string> linked;
@@ -66,26 +67,34 @@ coord::Task<void> ServerFallback::watch(coord::Loop::Run run) {
     const auto now = Clock::now();
     const auto leader_now = options_.leader();
     const bool has_leader = !leader_now.empty();
-    if (std::exchange(had_leader_, has_leader) != has_leader) since_ = now;
-    if (has_leader) {
-        last_leader_ = leader_now;
+    const bool is_well = has_leader && !options_.is_full();
+    if (std::exchange(was_well_, is_well) != is_well) since_ = now;
+    if (has_leader) last_leader_ = leader_now;
+    if (is_well) {
         rank(is_away_ ? others_ : std::vector<std::string>(), true);
-        if (is_away_ && now - since_ >= leader_is_steady_after) client_.move_to(options_.own);
+        // It refuses the session until it has caught up, so wait as long before the next attempt.
+        if (is_away_ && now - since_ >= leader_is_steady_after && client_.move_to(options_.own))
+            since_ = now;
         co_return;
     }
-    if (now - since_ < election_lasts_max) co_return;
+    if (now - since_ < election_lasts_max || (has_leader && (is_away_ || now < stays_until_)))
+        co_return;
     const auto list = co_await options_.list_servers();
-    if (run.has_ended() || !options_.leader().empty()) co_return;
+    if (run.has_ended() || options_.leader() != leader_now) co_return;
     auto linked = list_linked(list, options_.member());
+    // A full server would not take the session back.
+    if (options_.is_full() && !options_.others_have_room(list)) linked.clear();
     // A link that has gone silent counts as connected for some seconds.
     const auto leader = net::parse_host_port(last_leader_).value_or(net::HostPort()).host;
     std::ranges::stable_partition(linked, [&](const auto& host) { return host != leader; });
     rank(std::move(linked), false);
-    if (!others_.empty() && !is_away_) client_.leave_if_silent({});
+    if (others_.empty() || is_away_) co_return;
+    client_.leave_if_silent({});
+    stays_until_ = now + full_server_left_every;
 }
 
 Problems ServerFallback::problems() const {
-    if (!is_away_) return {};
+    if (!is_away_ || options_.is_full()) return {};  // A full disk is a problem of its own.
     return {{.name = "server_cut_off",
              .text = "its server has lost the leader, so its agent uses another server",
              .severity = Severity::notice,

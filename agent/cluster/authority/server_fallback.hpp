@@ -1,11 +1,11 @@
 #pragma once
-// Takes the session of a server's agent to another server, while its own has no leader but still
-// reaches that one. So one cut link between two servers removes no host.
+// Takes the session of a server's agent to another server, while its own has no leader or no room on
+// its disk. So one cut link between two servers removes no host, and health is still written.
 //
 // Fed by:  the embedded core, with its leader and its links.
 // Read by: the client, which tries the servers in this order.
 // Thread:  agent. Any thread may call is_away() and find_whereabouts().
-// Holds:   the agent returns when its own server has had a leader for five seconds. A server that
+// Holds:   the agent returns when its own server has had both for five seconds. A server that
 //          reaches no other keeps its agent.
 
 #include "agent/base/model/problem.hpp"
@@ -28,6 +28,8 @@ struct ServerFallbackOptions {
     std::string own;  // the address by which the client knows the embedded core
     std::function<std::uint64_t()> member;
     std::function<std::string()> leader;  // its address; empty: there is none
+    std::function<bool()> is_full;
+    std::function<bool(const coord::MembershipAnswer&)> others_have_room;
     std::function<coord::Task<coord::MembershipAnswer>()> list_servers;
 };
 
@@ -56,8 +58,9 @@ private:
 
     coord::Client& client_;
     const ServerFallbackOptions options_;
-    bool had_leader_ = false;
-    Clock::time_point since_ = Clock::now();  // `had_leader_` has not changed
+    bool was_well_ = false;
+    Clock::time_point since_ = Clock::now();  // `was_well_` has not changed
+    Clock::time_point stays_until_;           // on its own server, if that has a leader
     std::vector<std::string> others_;         // that the client may use
     std::string ranked_;
     std::string last_leader_;

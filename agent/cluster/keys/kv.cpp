@@ -1,16 +1,16 @@
 #include "agent/cluster/keys/kv.hpp"
 
 #include "agent/cluster/keys/kv_generations.hpp"
+#include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/base/owner.hpp"
+#include "coord/proto/feed.hpp"
 #include "coord/recipe/update_znode.hpp"
-
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <cassert>
-#include <functional>
 #include <limits>
+#include <malloc.h>
 #include <map>
 #include <set>
 #include <utility>
@@ -27,6 +27,10 @@ constexpr std::size_t header_bytes = 1 + 8 + 8 + 2;  // version, flags, lock ind
 constexpr std::size_t removed_at_once = 128;
 constexpr int kv_attempts_max = 100;  // if others write the same key
 constexpr std::chrono::seconds kv_view_patience{5};
+constexpr std::chrono::seconds kv_read_patience{20};
+constexpr std::size_t freed_bytes_min = std::size_t{1} << 20U;  // to give back to the system
+constexpr std::chrono::seconds trim_every{5};
+constexpr std::chrono::seconds trim_at_once{0};
 
 template <class Number>
 void append_big_endian(std::string& out, Number number) {
@@ -47,6 +51,12 @@ Number take_big_endian(std::string_view& in) {
 // Explicit, because an error code also converts to bool.
 Result<bool> failed(const coord::Error& error) { return {boost::system::in_place_error, error}; }
 
+// A key that was dropped looks missing, so the comparison says nothing.
+Result<bool> unless_dropped(const Result<bool>& has_matched, const KeyHolds& held) {
+    const bool is_unknown = has_matched && !has_matched.value() && is_any_dropped(held);
+    return is_unknown ? failed(Errc::quota_exceeded) : has_matched;
+}
+
 Parsed<KvEntry> read_entry(const std::string& key, const coord::CachedZnode& znode) {
     auto read = decode_kv(znode.data);
     if (!read.value) return read;
@@ -59,6 +69,28 @@ Parsed<KvEntry> read_entry(const std::string& key, const coord::CachedZnode& zno
 
 bool is_valid_key(const std::string& key) { return !key.empty() && key.size() <= kv_key_bytes_max; }
 
+// An estimate: the tables of three parts have the key, too.
+std::size_t memory_of(const KvEntry& entry) {
+    constexpr std::size_t overhead = 400;
+    return overhead + 3 * entry.key.size() + entry.value.size();
+}
+
+// The keys "." and ".." are escaped unlike longer keys that begin so.
+KeyRange followable(KeyRange range) {
+    if (range.is_prefix && (range.key == "." || range.key == "..")) range.key.clear();
+    return range;
+}
+
+std::string choice_of(const KeyRange& range) {
+    const auto name = coord::escape_component(range.key);
+    return range.is_prefix ? coord::any_with_prefix(name) : name;
+}
+
+KeyRange range_of(std::string_view choice) {
+    const auto prefix = coord::prefix_in(choice);
+    return {coord::read_component(prefix.value_or(choice)).value_or(""), prefix.has_value()};
+}
+
 }  // namespace
 
 std::string kv_path(std::string_view key) {
@@ -67,7 +99,6 @@ std::string kv_path(std::string_view key) {
 
 std::string encode(const KvEntry& entry) {
     assert(entry.session.size() <= std::numeric_limits<std::uint16_t>::max());
-    assert(entry.has_value());
     std::string out;
     out.reserve(header_bytes + entry.session.size() + entry.value.size());
     out += format_version;
@@ -96,24 +127,28 @@ Parsed<KvEntry> decode_kv(std::string_view znode) {
 struct KvStore::State {
     State(coord::Client& of_agent, std::optional<std::size_t> bytes_max)
         : client(of_agent),
+          followed(bytes_max),
           cache(client,
                 std::string(kv_root),
                 1,
-                {.put = [this](const auto& znode) { put(znode); },
-                 .removed = [this](auto path, auto) { removed(path); },
-                 .settled = [this](auto zxid) { keys.publish(settled_at = zxid); }}) {
-        if (bytes_max) kept.emplace(*bytes_max);
-        trimming.start_asleep();
+                followed ? bounded_callbacks() : keys.callbacks(),
+                followed ? coord::Following::chosen_by_prefix : coord::Following::everything) {
         keys.subscribe([this](const auto& step) { watch(*step); });
+        if (followed && followed->follows_all()) cache.follow(choice_of(keys_below("")));
+        if (followed) trimming.start_asleep();
     }
 
     void watch(const KvPublication& step);
-    [[nodiscard]] std::size_t bytes_in_memory_of(std::string_view path) const;
-    Parsed<KvEntry> read(const std::string& key, const coord::CachedZnode& znode);
-    void put(const coord::CachedZnode& znode);
-    void removed(std::string_view path);
-    coord::Task<Result<void>> load_values(std::vector<std::shared_ptr<const KvEntry>> absent);
+    coord::TreeCacheCallbacks bounded_callbacks();
+    [[nodiscard]] std::size_t memory_at(std::string_view path) const;
+    [[nodiscard]] std::size_t memory_in(const KeyRange& range) const;
+    coord::Task<Result<KeyHolds>> hold(std::vector<KeyRange> ranges, Keep keep);
     void trim();
+    // With a bound, the view may be busy with the first read of a large prefix.
+    [[nodiscard]] std::chrono::seconds patience() const {
+        const bool may_read = followed && client.state() == coord::SessionState::connected;
+        return may_read ? kv_read_patience : kv_view_patience;
+    }
 
     coord::Task<Result<coord::Zxid>> write(const std::string& key, KvEntry entry, const Note& note);
     coord::Task<Result<coord::Zxid>>
@@ -140,21 +175,18 @@ struct KvStore::State {
     coord::Client& client;
     coord::Owner owner;
     coord::MetricSet metrics;
-    coord::Gauge size{metrics, "roster_kv_entries", "Keys in the key-value store."};
-    coord::Gauge in_memory{
-        metrics, "roster_kv_value_bytes", "Bytes of the values that this agent has in memory."};
+    coord::Gauge size{
+        metrics, "roster_kv_entries", "Keys of the key-value store that this agent has."};
     coord::SkippedZnodes malformed{"agent.kv",
                                    metrics,
                                    "roster_kv_malformed_total",
                                    "Znodes below /roster/kv that are not valid entries."};
-    coord::Mirror<KvEntry> keys{
-        {.read = std::bind_front(&State::read, this), .malformed = malformed}};
-    std::optional<KeptValues> kept;  // nothing: all
-    std::optional<bool> keeps_next;  // decides instead, while a value is loaded or dropped
-    std::size_t value_bytes = 0;     // in memory
-    std::size_t all_bytes = 0;
-    coord::Zxid settled_at{};
-    coord::Loop trimming{client.io(), "trim values", {}, [this] { trim(); }};
+    coord::Mirror<KvEntry> keys{{.read = read_entry, .malformed = malformed}};
+    std::optional<FollowedKeys> followed;  // nothing: all keys, without a bound
+    std::size_t memory = 0;                // with a bound: of `keys`, before they are published
+    std::size_t bytes = 0;
+    bool has_freed_much = false;  // in the last trim()
+    coord::Loop trimming{client.io(), "trim keys", {}, [this] { trim(); }};
     coord::TreeCache cache;
     std::map<std::string, std::set<std::string>> locked;  // keys, by session
     std::int32_t root_version = -1;                       // at which `keys` has all locks
@@ -162,10 +194,9 @@ struct KvStore::State {
 
 void KvStore::State::watch(const KvPublication& step) {
     size.set(keys.entries().size());
-    in_memory.set(value_bytes);
     for (const auto& [before, after] : step.changes) {
-        if (after) all_bytes += after->key.size() + after->size();
-        if (before) all_bytes -= before->key.size() + before->size();
+        if (after) bytes += after->key.size() + after->value.size();
+        if (before) bytes -= before->key.size() + before->value.size();
         if (before && !before->session.empty()) {
             const auto held = locked.find(before->session);
             held->second.erase(before->key);
@@ -175,90 +206,86 @@ void KvStore::State::watch(const KvPublication& step) {
     }
 }
 
-// ---- values
+// ---- with a bound
 
-std::size_t KvStore::State::bytes_in_memory_of(std::string_view path) const {
-    const auto entry = keys.find(read_component(coord::node_name(path)).value_or(""));
-    return entry ? entry->value.size() : 0;
+coord::TreeCacheCallbacks KvStore::State::bounded_callbacks() {
+    auto callbacks = keys.callbacks();
+    callbacks.put = [this](const coord::CachedZnode& znode) {
+        memory -= memory_at(znode.path);
+        keys.put(znode);
+        memory += memory_at(znode.path);
+        trimming.wake_after(followed->must_trim(memory) ? trim_at_once : trim_every);
+    };
+    callbacks.removed = [this](std::string_view path, coord::Zxid) {
+        memory -= memory_at(path);
+        keys.removed(path);
+    };
+    callbacks.has_read = [this](std::string_view choice) { followed->note_read(range_of(choice)); };
+    return callbacks;
 }
 
-Parsed<KvEntry> KvStore::State::read(const std::string& key, const coord::CachedZnode& znode) {
-    auto read = read_entry(key, znode);
-    if (!read.value) return read;
-    auto& value = read.value->value;
-    if (kept && !keeps_next.value_or(kept->keeps(key, value_bytes + value.size()))) {
-        read.value->absent_bytes = static_cast<std::uint32_t>(value.size());
-        std::string().swap(value);
-    }
-    value_bytes += value.size();
-    return read;
+std::size_t KvStore::State::memory_at(std::string_view path) const {
+    const auto entry = keys.find(coord::read_component(coord::node_name(path)).value_or(""));
+    return entry ? memory_of(*entry) : 0;
 }
 
-void KvStore::State::put(const coord::CachedZnode& znode) {
-    value_bytes -= bytes_in_memory_of(znode.path);
-    keys.put(znode);
+std::size_t KvStore::State::memory_in(const KeyRange& range) const {
+    std::size_t sum = 0;
+    const auto& all = keys.entries();
+    for (auto at = all.lower_bound(range.key);
+         at != all.end() &&
+         (range.is_prefix ? at->first.starts_with(range.key) : at->first == range.key);
+         ++at)
+        sum += memory_of(*at->second);
+    return sum;
 }
 
-void KvStore::State::removed(std::string_view path) {
-    value_bytes -= bytes_in_memory_of(path);
-    keys.removed(path);
-}
-
-// A value that has changed meanwhile comes with its change.
-coord::Task<Result<void>>
-KvStore::State::load_values(std::vector<std::shared_ptr<const KvEntry>> absent) {
-    constexpr std::size_t batch_bytes_max = std::size_t{4} << 20U;  // A reply has 16 MiB at most.
-    for (auto next = absent.begin(); next != absent.end();) {
-        if (client.state() != coord::SessionState::connected) co_return Errc::connection_loss;
-        std::vector<std::string> paths;
-        const auto first = next;
-        for (std::size_t bytes = 0; next != absent.end() && bytes < batch_bytes_max; ++next) {
-            bytes += (*next)->size();
-            paths.push_back(kv_path((*next)->key));
-        }
-        auto found = co_await client.get_data_of(paths);
-        if (!found) co_return found.error();
-        auto entry = first;
-        for (auto& znode : *found) {
-            const auto now = keys.find((*entry++)->key);
-            if (!znode || !now || now->modify_index != to_index(znode->stat.mzxid)) continue;
-            keeps_next = true;
-            put({kv_path(now->key), std::move(znode->data), znode->stat});
-            keeps_next.reset();
-        }
-    }
-    if (kept && kept->is_over(value_bytes)) trimming.wake_after(kv_view_patience);
-    const auto reached = co_await cache.reached(client.last_zxid(), kv_view_patience);
-    // Otherwise a step is being read, and publishes the values with its own changes.
-    const auto deadline = std::chrono::steady_clock::now() + kv_view_patience;
-    while (reached && !keys.is_published() && !cache.idle() &&
-           client.state() == coord::SessionState::connected) {
-        if (std::chrono::steady_clock::now() >= deadline) co_return Errc::connection_loss;
-        boost::asio::steady_timer pause(client.io(), std::chrono::milliseconds(1));
-        co_await pause.async_wait(coord::use_tuple);
-    }
-    if (reached && !keys.is_published() && cache.idle()) keys.publish(settled_at);
-    co_return reached;
-}
-
-// Drops values that a large read has brought. The largest go first, so most keys keep theirs.
 void KvStore::State::trim() {
-    if (!kept) return;
-    std::vector<std::shared_ptr<const KvEntry>> all;
-    for (const auto& [key, entry] : keys.entries())
-        if (!entry->value.empty()) all.push_back(entry);
-    std::ranges::sort(all, std::greater(), [](const auto& entry) { return entry->value.size(); });
-    keeps_next = false;
-    for (const auto& entry : all) {
-        if (!kept->is_over(value_bytes + KeptValues::asked_bytes_max / 4)) break;
-        coord::Stat stat;
-        stat.czxid = coord::Zxid{static_cast<std::int64_t>(entry->create_index)};
-        stat.mzxid = coord::Zxid{static_cast<std::int64_t>(entry->modify_index)};
-        stat.version = entry->version;
-        put({kv_path(entry->key), encode(*entry), stat});
+    const auto bytes_of = std::bind_front(&State::memory_in, this);
+    const auto before = memory;
+    const bool followed_all = followed->follows_all();
+    for (bool has_dropped = true; has_dropped;) {
+        const auto dropped = followed->trim(memory, bytes_of, std::chrono::steady_clock::now());
+        for (const auto& range : dropped) cache.unfollow(choice_of(range));
+        has_dropped = !dropped.empty();
     }
-    keeps_next.reset();
-    if (cache.idle()) keys.publish(settled_at);
+    if (followed_all && !followed->follows_all())
+        coord::logger("agent.kv")
+            .warn("the keys exceed catalog.key_bytes_max: from now on, this agent follows only "
+                  "those that its host asks for");
+    // Other threads free their part of the keys a moment later.
+    if (std::exchange(has_freed_much, before - memory >= freed_bytes_min)) ::malloc_trim(0);
+    if (has_freed_much || followed->may_trim_later(memory)) trimming.wake_after(trim_every);
+}
+
+coord::Task<Result<KeyHolds>> KvStore::State::hold(std::vector<KeyRange> ranges, Keep keep) {
+    KeyHolds holds;
+    if (!followed) co_return holds;
+    std::erase_if(ranges, [](const auto& range) { return range.key.size() > kv_key_bytes_max; });
+    const auto now = std::chrono::steady_clock::now();
+    bool has_all = true;
+    for (auto& range : ranges) {
+        range = followable(std::move(range));
+        auto found = followed->use(range, now);
+        has_all = has_all && found;
+        if (!found) {
+            found = followed->ask(range, now);
+            if (!found) co_return Errc::quota_exceeded;
+            cache.follow(choice_of(range));
+        }
+        holds.push_back(std::move(found));
+    }
+    trimming.wake_after(followed->must_trim(memory) ? trim_at_once : trim_every);
+    if (!has_all) {
+        const auto read = co_await cache.reached(client.last_zxid(), patience());
+        if (is_any_dropped(holds)) co_return Errc::quota_exceeded;
+        if (!read) co_return read.error();
+    }
+    for (std::size_t i = 0; keep == Keep::always && i < ranges.size(); ++i) {
+        holds[i] = followed->keep(ranges[i], now);
+        cache.follow(choice_of(ranges[i]));  // So it stays when a wider range is dropped.
+    }
+    co_return holds;
 }
 
 // ---- writes
@@ -378,7 +405,7 @@ coord::Task<Result<void>> KvStore::State::catch_up() {
         co_return synced.error();
     const auto root = co_await client.exists(std::string(kv_root));
     if (!root) co_return root.error();
-    const auto reached = co_await cache.reached(client.last_zxid(), kv_view_patience);
+    const auto reached = co_await cache.reached(client.last_zxid(), patience());
     if (!reached) co_return reached.error();
     root_version = root->version;
     co_return Result<void>();
@@ -401,7 +428,7 @@ coord::Task<Result<std::shared_ptr<const KvEntry>>> KvStore::State::find_at(cons
 }
 
 coord::Task<Result<bool>> KvStore::State::seen(coord::Zxid zxid) {
-    const auto reached = co_await cache.reached(zxid, kv_view_patience);
+    const auto reached = co_await cache.reached(zxid, patience());
     if (!reached) co_return failed(reached.error());
     co_return true;
 }
@@ -433,26 +460,25 @@ void KvStore::stop() {
     state_->cache.stop();
 }
 
-bool KvStore::is_bounded() const { return state_->kept.has_value(); }
-std::size_t KvStore::bytes() const { return state_->all_bytes; }
-
-coord::Task<Result<void>> KvStore::load(KeyRange range) {
+coord::Task<Result<KeyHolds>> KvStore::hold(std::vector<KeyRange> ranges, Keep keep) {
     const auto state = state_;
-    if (!state->kept || range.key.size() > kv_key_bytes_max) co_return Result<void>();
-    std::vector<std::shared_ptr<const KvEntry>> absent;
-    std::size_t bytes = 0;
-    const auto& keys = state->keys.entries();
-    for (auto at = keys.lower_bound(range.key); at != keys.end() && range.has(at->first); ++at) {
-        bytes += at->second->size();
-        if (!at->second->has_value()) absent.push_back(at->second);
-    }
-    if (bytes > kv_loaded_bytes_max && !absent.empty()) co_return Errc::quota_exceeded;
-    state->kept->ask(range);
-    if (absent.empty() && state->keys.is_published()) co_return Result<void>();
-    if (state->client.state() != coord::SessionState::connected)
-        co_return absent.empty() ? Result<void>() : Result<void>(Errc::connection_loss);
-    co_return co_await state->load_values(std::move(absent));
+    co_return co_await state->hold(std::move(ranges), keep);
 }
+
+coord::Task<Result<KeyHolds>> KvStore::hold(KeyRange range, Keep keep) {
+    return hold(std::vector{std::move(range)}, keep);
+}
+
+void KvStore::lift_bound(bool is_lifted) {
+    if (!state_->followed) return;
+    state_->followed->lift_bound(is_lifted);
+    if (is_lifted) state_->cache.follow(choice_of(keys_below("")));
+    state_->trimming.wake();
+}
+
+bool KvStore::is_bounded() const { return state_->followed.has_value(); }
+bool KvStore::follows_all() const { return !state_->followed || state_->followed->follows_all(); }
+std::size_t KvStore::bytes() const { return state_->bytes; }
 
 coord::Task<Result<bool>> KvStore::put(std::string key,
                                        std::string value,
@@ -462,6 +488,8 @@ coord::Task<Result<bool>> KvStore::put(std::string key,
     const auto state = state_;
     assert(state->owner.here());
     if (!is_valid_key(key) || value.size() > kv_value_bytes_max) co_return Errc::bad_arguments;
+    const auto held = co_await hold(one_key(key));
+    if (!held) co_return failed(held.error());
     KvEntry entry;
     entry.value = std::move(value);
     entry.flags = flags;
@@ -476,7 +504,7 @@ coord::Task<Result<bool>> KvStore::put(std::string key,
         if (!made) co_return failed(made.error());
         co_return co_await state->seen(*made);
     }
-    co_return co_await state->change_at(key, *cas, std::move(entry), note);
+    co_return unless_dropped(co_await state->change_at(key, *cas, std::move(entry), note), *held);
 }
 
 coord::Task<Result<bool>>
@@ -485,7 +513,10 @@ KvStore::remove(std::string key, std::optional<std::uint64_t> cas, Note note) {
     assert(state->owner.here());
     if (!is_valid_key(key)) co_return Errc::bad_arguments;
     if (cas == 0) co_return false;
-    if (cas) co_return co_await state->change_at(key, *cas, std::nullopt, note);
+    const auto held = co_await hold(one_key(key));
+    if (!held) co_return failed(held.error());
+    if (cas)
+        co_return unless_dropped(co_await state->change_at(key, *cas, std::nullopt, note), *held);
     std::vector<coord::Op> ops;
     ops.emplace_back(coord::RemoveOp{kv_path(key)});
     const auto removed = co_await state->commit(std::move(ops), note);
@@ -498,7 +529,10 @@ coord::Task<Result<bool>> KvStore::remove_prefix(std::string prefix) {
     const auto state = state_;
     assert(state->owner.here());
     if (prefix.size() > kv_key_bytes_max) co_return Errc::bad_arguments;
+    const auto held = co_await hold(keys_below(prefix));
+    if (!held) co_return failed(held.error());
     if (const auto up_to_date = co_await sync(); !up_to_date) co_return failed(up_to_date.error());
+    if (is_any_dropped(*held)) co_return failed(Errc::quota_exceeded);
     std::vector<std::string> paths;
     const auto& keys = state->keys.entries();
     for (auto at = keys.lower_bound(prefix); at != keys.end() && at->first.starts_with(prefix);
@@ -525,7 +559,7 @@ coord::Task<Result<void>> KvStore::sync() {
 
 coord::Task<Result<void>> KvStore::reached(coord::Zxid zxid) {
     const auto state = state_;
-    co_return co_await state->cache.reached(zxid, kv_view_patience);
+    co_return co_await state->cache.reached(zxid, state->patience());
 }
 
 std::shared_ptr<const KvEntry> KvStore::find(const std::string& key) const {

@@ -1,6 +1,6 @@
 #pragma once
 // Consul's key-value store on znodes: one znode per key, every key in memory on every agent.
-// An agent with a bound lacks some values until it loads them: see KeptValues.
+// An agent with a bound has only the keys that it follows: call hold() before you look at any.
 //
 // Fed by:  http/kv_api (writes), a Mirror of /roster/kv (everything that is read).
 // Read by: http, through KvPublications; transactions (agent/consul), which write, too.
@@ -14,7 +14,7 @@
 
 #include "agent/base/model/catalog_index.hpp"
 #include "agent/base/model/fields.hpp"
-#include "agent/cluster/keys/kept_values.hpp"
+#include "agent/cluster/keys/followed_keys.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/note.hpp"
@@ -36,11 +36,7 @@ struct KvEntry {
     std::string session = {};
     CatalogIndex create_index{};
     CatalogIndex modify_index{};
-    std::int32_t version = 0;        // of its znode
-    std::uint32_t absent_bytes = 0;  // of the value, if that is not in memory
-
-    [[nodiscard]] bool has_value() const { return absent_bytes == 0; }
-    [[nodiscard]] std::size_t size() const { return value.size() + absent_bytes; }
+    std::int32_t version = 0;  // of its znode
 };
 
 using KvEntries = coord::Mirror<KvEntry>::Entries;  // by key
@@ -49,7 +45,9 @@ using KvSubscriber = coord::Mirror<KvEntry>::Subscriber;
 
 inline constexpr std::size_t kv_key_bytes_max = 1024;
 inline constexpr std::size_t kv_value_bytes_max = 512U << 10U;
-inline constexpr std::size_t kv_loaded_bytes_max = 256U << 20U;  // for one read
+
+// How long an agent with a bound follows keys after a request.
+enum class Keep { briefly, always };
 
 std::string kv_path(std::string_view key);
 // The content of a key's znode: version, flags, lock, session, value.
@@ -60,7 +58,7 @@ class KvStore {
 public:
     static constexpr bool has_no_problems = true;
 
-    // `bytes_max`: of the values that this host has not asked for; nothing: it keeps all.
+    // `bytes_max`: of the keys that this host has not asked for. Nothing: it has all keys.
     explicit KvStore(coord::Client& client, std::optional<std::size_t> bytes_max = {});
     ~KvStore();
     KvStore(const KvStore&) = delete;
@@ -84,12 +82,16 @@ public:
     // For ?consistent: completes when the view has everything committed before the call.
     coord::Task<coord::Result<void>> sync();
 
-    // Completes when the view has these values, and keeps them from now on. Others may be lacking again
-    // by then, if they are written faster than there is room. Fails with quota_exceeded beyond
-    // kv_loaded_bytes_max.
-    coord::Task<coord::Result<void>> load(KeyRange range);
-    [[nodiscard]] bool is_bounded() const;    // any thread
-    [[nodiscard]] std::size_t bytes() const;  // of all keys and values, in memory or not
+    // Completes when the view has the keys of these ranges. They stay until the result is destroyed or
+    // dropped. Fails with quota_exceeded if they are too large.
+    coord::Task<coord::Result<KeyHolds>> hold(std::vector<KeyRange> ranges,
+                                              Keep keep = Keep::briefly);
+    coord::Task<coord::Result<KeyHolds>> hold(KeyRange range, Keep keep = Keep::briefly);
+    // The master needs all keys, whatever they take.
+    void lift_bound(bool is_lifted);
+    [[nodiscard]] bool is_bounded() const;  // any thread
+    [[nodiscard]] bool follows_all() const;
+    [[nodiscard]] std::size_t bytes() const;  // of the keys and values in the view
 
     // Completes when the view has everything up to `zxid`.
     coord::Task<coord::Result<void>> reached(coord::Zxid zxid);

@@ -16,6 +16,7 @@
 #include "coord/base/client_rights.hpp"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,9 @@ public:
 
     // The returned rights use this object, which must outlive them.
     coord::ClientRights meet(int socket, const coord::TlsPeer* certificate);
+    [[nodiscard]] std::optional<unsigned> find_rate_limit(const std::string& account) const {
+        return permissions_->find_rate_limit(account);
+    }
     void replace(std::shared_ptr<const Permissions> permissions);
 
     // A host has an agent of its own now, or was revoked: no other agent writes in its name meanwhile.

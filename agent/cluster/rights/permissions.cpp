@@ -105,13 +105,13 @@ bool is_within(const std::string& prefix, const std::string& text) {
 Permissions::Permissions(config::AccessControl access_control,
                          const std::vector<config::Grant>& grants,
                          std::uint32_t own_user,
-                         std::map<std::string, unsigned> rate_limits)
-    : rate_limits_(std::move(rate_limits)),
-      access_control_(access_control),
+                         const config::RateLimits& rate_limits)
+    : access_control_(access_control),
       own_user_(own_user),
       everything_(std::make_shared<const Rules>(Rules::everything())),
       members_(std::make_shared<const Rules>(rules_of(std::vector<config::Right>{
           {config::Right::Kind::read}, {config::Right::Kind::write_keys}}))) {
+    for (const auto& [name, limit] : rate_limits) add_rate_limit(name, limit);
     Rules others;
     bool is_given = false;
     for (const auto& grant : grants) {
@@ -135,6 +135,24 @@ Permissions::Permissions(config::AccessControl access_control,
                                                      {config::Right::Kind::register_services},
                                                      {config::Right::Kind::write_keys}});
     others_ = std::make_shared<const Rules>(std::move(others));
+}
+
+void Permissions::add_rate_limit(const std::string& name, unsigned limit) {
+    boost::system::error_code is_no_address;
+    const auto address = ip::make_address(name, is_no_address);
+    const bool is_token = name.size() == 36 && std::ranges::count(name, '-') == 4;
+    if (!is_no_address || is_token)
+        rate_limits_[is_token ? name : address.to_string()] = limit;
+    else if (const auto user = number_of_user(name))
+        rate_limits_[host::account_of({.user = user})] = limit;
+    else
+        ignored_->raise(
+            fmt::format("rate limit ignored: this host has no such user user={}", name));
+}
+
+std::optional<unsigned> Permissions::find_rate_limit(const std::string& caller) const {
+    const auto found = rate_limits_.find(caller);
+    return found == rate_limits_.end() ? std::nullopt : std::optional(found->second);
 }
 
 bool Permissions::is_for(const Granted& grant, const host::Caller& caller) {

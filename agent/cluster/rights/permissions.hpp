@@ -19,8 +19,8 @@
 #include "coord/base/fault.hpp"
 
 #include <cstdint>
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,9 +32,10 @@ public:
     Permissions(config::AccessControl access_control,
                 const std::vector<config::Grant>& grants,
                 std::uint32_t own_user,
-                std::map<std::string, unsigned> rate_limits = {});
+                const config::RateLimits& rate_limits = {});
 
-    [[nodiscard]] const auto& rate_limits() const { return rate_limits_; }  // see HttpConfig
+    // `caller`: the AccessorID of a token, or as from host::account_of().
+    [[nodiscard]] std::optional<unsigned> find_rate_limit(const std::string& caller) const;
     [[nodiscard]] config::AccessControl access_control() const { return access_control_; }
     // If the caller's place is unknown, returns only the rights that it has in every place.
     [[nodiscard]] std::shared_ptr<const Rules> of(const host::Caller& caller) const;
@@ -49,9 +50,10 @@ private:
         std::uint32_t user = 0;
         Rules rules;
     };
+    void add_rate_limit(const std::string& name, unsigned limit);
     [[nodiscard]] static bool is_for(const Granted& grant, const host::Caller& caller);
 
-    std::map<std::string, unsigned> rate_limits_;
+    config::RateLimits rate_limits_;  // by caller
     config::AccessControl access_control_;
     std::uint32_t own_user_;
     std::shared_ptr<const Rules> everything_;

@@ -2,7 +2,6 @@
 
 #include "agent/base/model/service.hpp"
 #include "coord/base/file.hpp"
-#include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
 
 #include <fmt/format.h>
@@ -25,6 +24,7 @@ constexpr std::chrono::seconds first_trial_after{3};  // Checks and sources star
 constexpr std::chrono::milliseconds between_trials{150};
 // An entry that changes all the time must not cause one crash after the other.
 constexpr std::chrono::minutes changed_is_tried_after{1};
+constexpr std::chrono::seconds save_again_after{5};
 constexpr std::size_t suspects_max = 4096;
 
 std::atomic<const EntryQuarantine*> newest_quarantine = nullptr;
@@ -92,7 +92,7 @@ void EntryQuarantine::load() {
     }
 }
 
-void EntryQuarantine::save() {
+bool EntryQuarantine::save() {
     std::string lines;
     for (const auto& [path, suspect] : suspects_)
         for (int i = 0; i < suspect.crashes; ++i)
@@ -100,8 +100,12 @@ void EntryQuarantine::save() {
     try {
         coord::replace_file(file_, lines);
     } catch (const std::runtime_error& unwritable) {
-        coord::logger("agent").error("quarantine not written why=\"{}\"", unwritable.what());
+        unsaved_.raise(std::string("the quarantine of entries is not saved: ") + unwritable.what());
+        trying_.wake_after(save_again_after);
+        return is_saved_ = false;
     }
+    unsaved_.clear();
+    return is_saved_ = true;
 }
 
 void EntryQuarantine::note_crash() {
@@ -207,6 +211,7 @@ void EntryQuarantine::end_trials() {
 
 void EntryQuarantine::try_next() {
     using enum Suspect::State;
+    if (!is_saved_) save();
     end_trials();
     auto next = suspects_.end();
     bool has_work = false;
@@ -246,13 +251,17 @@ std::vector<EntryQuarantine::LeftOut> EntryQuarantine::list() const {
     return all;
 }
 
-bool EntryQuarantine::restore(const std::string& path) {
+EntryQuarantine::Restored EntryQuarantine::restore(const std::string& path) {
     const auto suspect = suspects_.find(path);
-    if (suspect == suspects_.end() || suspect->second.crashes < crashes_max) return false;
-    suspects_.erase(suspect);
-    save();
+    if (suspect == suspects_.end() || suspect->second.crashes < crashes_max)
+        return Restored::unknown;
+    auto taken = suspects_.extract(suspect);
+    if (!save()) {
+        suspects_.insert(std::move(taken));
+        return Restored::not_saved;
+    }
     release(path);
-    return true;
+    return Restored::yes;
 }
 
 Problems EntryQuarantine::problems() const {

@@ -12,6 +12,7 @@
 // Fails:   problems(). Without its file, crashes are not counted.
 
 #include "agent/base/model/problem.hpp"
+#include "coord/base/fault.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/client/entry_screen.hpp"
 
@@ -65,8 +66,9 @@ public:
         int crashes = 0;
     };
     [[nodiscard]] std::vector<LeftOut> list() const;
-    // Lets the entry be read again. Returns false if it is not left out.
-    bool restore(const std::string& path);
+    enum class Restored : std::uint8_t { yes, unknown, not_saved };
+    // Lets the entry be read again.
+    Restored restore(const std::string& path);
     [[nodiscard]] Problems problems() const;
 
 private:
@@ -94,7 +96,7 @@ private:
     void end_trials();
     void release(const std::string& path);
     void load();
-    void save();
+    bool save();
 
     const std::filesystem::path file_;
     const std::function<Clock::time_point()> now_;
@@ -108,6 +110,8 @@ private:
     std::array<Reading, 16> recent_;
     bool is_parsing_ = false;
     std::optional<Clock::time_point> step_began_;
+    bool is_saved_ = true;
+    coord::Fault unsaved_{"agent", "quarantine_not_saved", coord::Severity::problem};
     coord::Loop trying_;
 };
 

@@ -109,7 +109,8 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
                               .clock_ahead_ms = options.clock_ahead_ms(),
                               .metrics = options.metrics(),
                               .now_ms = options.clock_ms()};
-        does_server_refuse = find_metric(notes.metrics, "roster_coord_refuses_writes") != 0;
+        does_server_refuse = find_metric(notes.metrics, "roster_coord_refuses_writes") != 0 &&
+                             !options.uses_other_server();
         of_host = note_conditions(notes, of_host);
         if (note_refusal()) options.show(own);
         collect();

@@ -68,7 +68,7 @@ void LargeKeys::look() {
     for (const auto& [key, entry] : kv_.entries()) {
         const auto slash = key.find('/');
         of_prefixes[std::string_view(key).substr(0, slash == std::string::npos ? 0 : slash + 1)] +=
-            key.size() + entry->size();
+            key.size() + entry->value.size();
     }
     std::vector<std::string> named;
     for (const auto& [prefix, size] : list_largest(of_prefixes, prefixes_named_max))

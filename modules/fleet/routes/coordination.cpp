@@ -7,6 +7,7 @@
 #include "http/server/catalog_view.hpp"
 #include "http/server/consul_view.hpp"
 #include "http/server/gate.hpp"
+#include "http/server/held_keys.hpp"
 #include "http/server/json.hpp"
 #include "http/server/kv_view.hpp"
 #include "modules/fleet/coordination/coordination.hpp"
@@ -88,19 +89,21 @@ void add_locked_keys(const Api& api, const Request& request, json::array& out) {
     }
 }
 
-Response read_locked(Api& api, const Request& request, const std::string& key) {
+coord::Task<Response> read_locked(Api& api, const Request& request, const std::string& key) {
     const auto& who = *request.principal;
     if (who.is_hidden(agent::rights::Resource::key, key)) {
         if (const auto refused = api.gate.refuse(
                 who, agent::rights::Resource::key, key, agent::rights::Access::read))
-            return reject(*refused);
+            co_return reject(*refused);
     }
-    if (!has_read_locks(api)) return plain(500, ApiError::no_leader);
+    if (!has_read_locks(api)) co_return plain(500, ApiError::no_leader);
+    auto held = co_await hold_keys(api, agent::keys::one_key(key));
+    if (held.refusal) co_return std::move(*held.refusal);
     const auto entry = api.kv.find(key);
     const auto session = entry ? owner_of(api, *entry) : nullptr;
-    return reply(request,
-                 session ? encode_locked(api, *entry, *session)
-                         : encode_lock({request.parameter, {}, {}}));
+    co_return reply(request,
+                    session ? encode_locked(api, *entry, *session)
+                            : encode_lock({request.parameter, {}, {}}));
 }
 
 Response refuse_free(const std::string& name) {
@@ -114,6 +117,8 @@ coord::Task<Response> end_owner(Api& api, const Request& request, const std::str
         const bool has_read = co_await catch_up(api, agent_patience);
         if (!has_read) co_return plain(500, ApiError::no_leader);
     }
+    auto held = co_await hold_keys(api, agent::keys::one_key(key));
+    if (held.refusal) co_return std::move(*held.refusal);
     const auto entry = api.kv.find(key);
     const auto owner = entry ? owner_of(api, *entry) : nullptr;
     if (!owner) co_return refuse_free(request.parameter);
@@ -156,19 +161,26 @@ coord::Task<Response> coordinate(Api& api,
 
 coord::Task<Response> get_locks(Api& api, const Request& request) {
     using Locks = std::vector<agent::coordination::HeldLock>;
-    const auto encode = [&api](const Request& asked, const Locks& locks) {
+    HeldKeys held;
+    if (!api.consul.sessions().empty()) held = co_await hold_keys(api, agent::keys::keys_below(""));
+    if (held.refusal) co_return std::move(*held.refusal);
+    const auto encode = [&api, &held](const Request& asked, const Locks& locks) {
+        if (held.are_dropped()) return refuse_large_keys();
         if (!has_read_locks(api)) return plain(500, ApiError::no_leader);
         json::array out;
         for (const auto& lock : locks) out.emplace_back(encode_lock(lock));
         add_locked_keys(api, asked, out);
         return reply(asked, out);
     };
-    return coordinate<Locks>(
-        api, request, [](Coordination& of) { return of.locks(); }, encode);
+    std::function<coord::Task<coord::Result<Locks>>(Coordination&)> work = [](Coordination& of) {
+        return of.locks();
+    };
+    co_return co_await coordinate<Locks>(api, request, std::move(work), encode);
 }
 
 coord::Task<Response> get_lock(Api& api, const Request& request) {
-    if (const auto key = locked_key(request.parameter)) co_return read_locked(api, request, *key);
+    if (const auto key = locked_key(request.parameter))
+        co_return co_await read_locked(api, request, *key);
     const auto encode = [](const Request& asked, const agent::coordination::HeldLock& lock) {
         return reply(asked, encode_lock(lock));
     };

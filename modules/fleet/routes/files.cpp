@@ -139,11 +139,9 @@ coord::Task<agent::jobs::JobAnswer> push_files(Api& api, PushBody body) {
         if (!synced) co_return JobAnswer{Refusal::unavailable, "the core has not answered"};
     }
     for (const auto& [name, key] : body.keys) {
-        const agent::keys::KeyRange range{key};
-        const auto loaded = co_await api.stores.kv.load(range);
+        const auto held = co_await api.stores.kv.hold(agent::keys::one_key(key));
+        if (!held) co_return JobAnswer{Refusal::unavailable, "the core has not answered"};
         const auto entry = api.stores.kv.find(key);
-        if (!loaded || (entry && !entry->has_value()))
-            co_return JobAnswer{Refusal::unavailable, "the core has not answered"};
         if (!entry)
             co_return JobAnswer{Refusal::missing,
                                 "the key \"" + key + "\" for " + name + " does not exist"};

@@ -20,7 +20,7 @@ protected:
             agent::config::AccessControl::off,
             std::vector<agent::config::Grant>(),
             0,
-            std::map<std::string, unsigned>{{"slow", 2}});
+            std::map<std::string, unsigned>{{"10.0.0.7", 2}});
         return who;
     }
     coord::Task<void> write(Principal who, std::size_t bytes) {
@@ -56,16 +56,16 @@ TEST_F(ThrottleTest, delays_and_then_refuses_only_a_caller_with_a_limit) {
     int at_once = 0;
     int delayed = 0;
     for (int i = 0; i < 100; ++i) {
-        const auto wait = throttle.count(caller("slow"), Urgency::other, 0, now);
+        const auto wait = throttle.count(caller("10.0.0.7"), Urgency::other, 0, now);
         if (wait) ++(wait->count() == 0 ? at_once : delayed);
-        EXPECT_EQ(throttle.count(caller("slow"), Urgency::urgent, 0, now),
+        EXPECT_EQ(throttle.count(caller("10.0.0.7"), Urgency::urgent, 0, now),
                   Throttle::Clock::duration());
         EXPECT_EQ(throttle.count(caller("other"), Urgency::data, 0, now),
                   Throttle::Clock::duration());
     }
     EXPECT_EQ(at_once, 2);
     EXPECT_EQ(delayed, 10);
-    EXPECT_EQ(throttle.count(caller("slow"), Urgency::other, 0, now + std::chrono::seconds(6)),
+    EXPECT_EQ(throttle.count(caller("10.0.0.7"), Urgency::other, 0, now + std::chrono::seconds(6)),
               Throttle::Clock::duration());
 }
 
@@ -80,6 +80,8 @@ TEST(Urgency, is_highest_for_health_drains_and_renewals) {
     EXPECT_EQ(urgency_of("/v1/txn", request), Urgency::data);
     request.target.query = {{"acquire", "id"}};
     EXPECT_EQ(urgency_of("/v1/kv/", request), Urgency::other);
+    request.target.query = {{"release", "id"}};
+    EXPECT_EQ(urgency_of("/v1/kv/", request), Urgency::urgent);
 }
 
 }  // namespace

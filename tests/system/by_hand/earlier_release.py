@@ -188,6 +188,31 @@ class NewServer(close_dead_test.ThreeHosts):
 
         self.reaches(self.new, self.old)
 
+    def test_a_restore_takes_no_instance_of_either_release_from_a_new_agent(self):
+        backup = self.core.directory / "backup"
+        self.core.roster("snapshot", "save", str(backup))
+        for host in self.new, self.old:
+            host.roster("register", "--name", "later", "--port", "8080")
+        self.all_answer(self.new, self.old, name="later")
+
+        self.core.stop()
+        self.core.roster("snapshot", "restore", str(backup), "--force", "--data-dir", self.core.data)
+        self.core.start()
+        self.here.roster("kv", "put", "restored", "yes")
+        self.assertEqual(self.here.addresses("later"), sorted([self.new.address, self.old.address]))
+        self.all_answer(self.new, self.old, name="later")
+
+    def test_an_agent_follows_chosen_keys_with_a_server_of_either_release(self):
+        self.new.stop()
+        self.new.configure('[catalog]\nfollow = "asked"\n')
+        self.new.start()
+        for key in ("app/a", "other"):
+            self.old.roster("kv", "put", key, "old")
+        self.assertIn("app/a", self.new.roster("kv", "export", "app/").stdout)
+        self.old.roster("kv", "put", "app/b", "new")
+        wait_until("it has the new key", lambda: "app/b" in self.new.roster("kv", "export", "app/").stdout)
+        self.assertEqual(self.new.roster("kv", "get", "other").stdout.strip(), "old")
+
 
 class OldServer(NewServer):
     is_server_old = True

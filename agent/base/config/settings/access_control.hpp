@@ -7,6 +7,7 @@
 // Thread:  any; these are values.
 // Fails:   see TableReader.
 
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -49,5 +50,9 @@ void read_access_control(TableReader& in, std::optional<AccessControl>& access_c
 // `allow` and `allow_register` of [http]: grants that a variable of the environment can give.
 void read_allowed_networks(TableReader& in, std::vector<Grant>& grants);
 void read_grants(TableReader& in, std::vector<Grant>& grants);
+
+// Requests a second, by the name or number of a user, an address, or the AccessorID of a token.
+using RateLimits = std::map<std::string, unsigned>;
+void read_rate_limits(TableReader& in, RateLimits& limits);
 
 }  // namespace agent::config

@@ -17,8 +17,6 @@ struct HttpConfig {
     // Requests and replies in memory, of all clients together.
     std::size_t clients_bytes_max = std::size_t{256} << 20U;
     std::map<std::string, std::string> response_headers;
-    // Requests a second, by the name or number of a user, an address, or the AccessorID of a token.
-    std::map<std::string, unsigned> rate_limits;
     // Services in roster_service_instances. Default: 1,000 if this agent runs a server of the core,
     // otherwise none: the servers report for all.
     std::optional<std::size_t> service_metrics_max;

@@ -82,6 +82,31 @@ protected:
     std::vector<std::shared_ptr<const KvPublication>> publications_;
 };
 
+TEST_F(KvTest, with_a_bound_it_has_only_the_keys_that_it_is_asked_for) {
+    for (const auto* key : {".", "..", ".a", "a b/\xc3\xa4", "a b/2", "a b", "other"})
+        ASSERT_TRUE(put(key, "old").value());
+    KvStore bounded(rival_, 0);
+    bounded.start();
+    const auto keys = [&] {
+        run_task(io_, bounded.sync()).value();
+        std::string all;
+        for (const auto& [key, entry] : bounded.entries()) all += key + '=' + entry->value + ',';
+        return all;
+    };
+    EXPECT_EQ(keys(), "");
+
+    run_task(io_, bounded.hold(keys_below("a b/\xc3"), Keep::always)).value();
+    run_task(io_, bounded.hold(one_key(".."), Keep::always)).value();
+    ASSERT_TRUE(put("a b/\xc3\xb6", "new").value());
+    EXPECT_EQ(keys(), "..=old,a b/\xc3\xa4=old,a b/\xc3\xb6=new,");
+
+    EXPECT_TRUE(run_task(io_, bounded.put("other", "new", 0, index_of("other"))).value());
+    EXPECT_TRUE(run_task(io_, bounded.remove_prefix(".")).value());
+    run_task(io_, store_.sync()).value();
+    EXPECT_EQ(store_.find("other")->value, "new");
+    EXPECT_EQ(store_.entries().begin()->first, "a b");
+}
+
 TEST_F(KvTest, reads_its_own_writes) {
     ASSERT_TRUE(run_task(io_, store_.put("app/a", "one", 42, std::nullopt)).value());
     ASSERT_TRUE(store_.find("app/a"));

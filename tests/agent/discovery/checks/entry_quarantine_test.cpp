@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <optional>
@@ -70,6 +71,15 @@ TEST_F(EntryQuarantineTest, finds_the_bad_entry_among_those_that_came_with_it) {
     EXPECT_EQ(read, (std::set<std::string>{"/a", "/c"}));
     ASSERT_EQ(quarantine->problems().size(), 1);
     EXPECT_EQ(quarantine->problems().front().about, "/b");
+}
+
+TEST_F(EntryQuarantineTest, restores_no_entry_if_it_cannot_save_that) {
+    count_crashes();
+    std::filesystem::remove(directory.path() / "crashes");
+    std::filesystem::create_directories(directory.path() / "crashes/in the way");
+
+    EXPECT_EQ(quarantine->restore("/b"), EntryQuarantine::Restored::not_saved);
+    EXPECT_EQ(quarantine->list().size(), 1);
 }
 
 TEST_F(EntryQuarantineTest, finds_two_bad_entries) {
