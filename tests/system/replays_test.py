@@ -130,10 +130,18 @@ class Restores(Case):
 class CutLinks(Case):
     def test_a_server_that_is_cut_off_saves_no_old_backup_and_its_agent_returns(self):
         fleet = self.fleet(servers=3, agents=0).start()
-        leader = next(host for host in fleet.hosts if host.address == fleet.hosts[0].leader())
-        cut = next(host for host in fleet.hosts if host is not leader)
-        cut.machine.part(leader.machine)
-        wait_until("status tells of it", lambda: leader.reports("server_cut_off"), 30, every=0.2)
+
+        def cut_from_leader():
+            """An election on a busy machine may make the third server the leader, which both still reach."""
+            for host in fleet.hosts:
+                host.machine.heal()
+            leader = wait_until("there is a leader", lambda: next((host for host in fleet.hosts if host.address == fleet.hosts[0].leader()), None))
+            cut, third = (host for host in fleet.hosts if host is not leader)
+            cut.machine.part(leader.machine)
+            wait_until("status tells of it", lambda: leader.reports("server_cut_off") or third.leader() != leader.address, 30, every=0.2)
+            return third.leader() == leader.address and leader.reports("server_cut_off") and (leader, cut)
+
+        leader, cut = wait_until("a server is cut off", cut_from_leader, 90)
         self.assertTrue(cut.works())
         self.assertEqual(cut.request("GET", "/v1/snapshot").status, 503)
 

@@ -253,6 +253,7 @@ class Restored(Listening):
         for host in west.hosts:
             self.expect(host, "later.service", server)
             self.assertEqual(host.lookup("pay.service.east"), [east.first.address])
+            self.assertEqual(host.lookup("old.service.east"), [])
 
         east.first.roster("deregister", "pay")
         self.heal()

@@ -61,14 +61,14 @@ SiteCaches::SiteCaches(coord::Client& client,
               {.put = [this](const auto& znode) { views_.remote().put(znode); },
                .removed = [this](auto path, auto zxid) { views_.remote().removed(path, zxid); },
                .settled =
-                   [this](auto /*zxid*/) {
+                   [this](auto zxid) {
+                       views_.has_read_remote(zxid);
                        has_remote_ = true;
                        settled_();
                    },
                .listed = [&chosen](auto children) { chosen->remote_listed(std::move(children)); },
                .named = [&chosen](auto child, bool exists) { chosen->remote_named(child, exists); },
-               .has_read = [&chosen](auto child) { chosen->remote_read(child); },
-               .has_read_all = [this](auto zxid) { views_.has_read_remote(zxid); }},
+               .has_read = [&chosen](auto child) { chosen->remote_read(child); }},
               follows_all ? coord::Following::everything : coord::Following::chosen_and_names) {}
 
 coord::TreeCacheCallbacks SiteCaches::of_records(coord::TreeCacheCallbacks of_mirror) {

@@ -57,13 +57,37 @@ void SiteViews::set_here(Service& service, std::shared_ptr<const ServiceView> he
 }
 
 void SiteViews::take_remote() {
+    const auto known_at = std::exchange(restored_after_, std::nullopt);
+    const auto known = known_at ? remote_.services() : RemoteTree::Services();
     for (const auto& name : remote_.take_changed()) track(name, options_.find_here(name));
+    if (known_at) keep_copies(known, *known_at);
     forget_replaced_copies();
 }
 
 void SiteViews::has_read_remote(coord::Zxid zxid) {
-    if (!coord::was_restored(std::exchange(read_at_, zxid), zxid)) return;
-    for (const auto& [name, parts] : remote_.services()) before_restore_[name] = find_parts(name);
+    const auto before = std::exchange(read_at_, zxid);
+    if (coord::was_restored(before, zxid)) restored_after_ = to_index(before);
+}
+
+// The backup may be newer than what this agent knew of a site.
+void SiteViews::keep_copies(const RemoteTree::Services& known, CatalogIndex known_at) {
+    for (const auto& [name, parts] : known)  // The index of a saved catalog is that of this site.
+        for (const auto& part : parts) known_at = std::max(known_at, part.index);
+    std::set<std::string> newer;
+    const auto is_newer = [known_at](const auto& one) { return one.modify_index > known_at; };
+    for (const auto& [name, parts] : remote_.services())
+        for (const auto& part : parts)
+            if (std::ranges::any_of(part.instances, is_newer)) newer.insert(part.site);
+    const auto keep = [&](const std::string& name, const SitePart& part) {
+        auto& kept = before_restore_[name];
+        if (!newer.contains(part.site) && std::ranges::count(kept, part.site, &SitePart::site) == 0)
+            kept.push_back(part);
+    };
+    for (const auto& [name, parts] : known)
+        for (const auto& part : parts) keep(name, part);
+    if (directory_) return;  // An agent that follows a part may just not have known the others.
+    for (const auto& [name, parts] : remote_.services())
+        for (const auto& part : parts) keep(name, {part.site});
 }
 
 void SiteViews::drop_remote(const std::string& service) {
@@ -95,6 +119,7 @@ std::vector<SitePart> SiteViews::find_parts(const std::string& name) const {
         for (const auto& part : found->second)
             if (std::ranges::count(parts, part.site, &SitePart::site) == 0) parts.push_back(part);
     }
+    std::erase_if(parts, [](const auto& part) { return part.instances.empty(); });
     return parts;
 }
 

@@ -46,7 +46,7 @@ public:
     // These change what the next publication has.
     RemoteTree& remote() { return remote_; }
     void take_remote();                            // after a step of its cache
-    void has_read_remote(coord::Zxid zxid);        // at each full read, before take_remote()
+    void has_read_remote(coord::Zxid zxid);        // at each step, before take_remote()
     void drop_remote(const std::string& service);  // It is no longer followed.
     // A record that was written then says that the tree has the site's complete list.
     void note_compared(const std::string& site, coord::Zxid zxid);
@@ -81,6 +81,7 @@ private:
 
     Service& track(const std::string& name, std::shared_ptr<const ServiceView> here);
     static void set_here(Service& service, std::shared_ptr<const ServiceView> here);
+    void keep_copies(const RemoteTree::Services& known, CatalogIndex known_at);
     void forget_replaced_copies();
     [[nodiscard]] std::vector<SitePart> find_parts(const std::string& name) const;
     void add_changes(Publication& to, TimePoint now);
@@ -90,7 +91,8 @@ private:
 
     const SiteViewsOptions options_;
     RemoteTree remote_;
-    RemoteTree::Services before_restore_;
+    RemoteTree::Services before_restore_;  // A part without instances hides that of the tree.
+    std::optional<CatalogIndex> restored_after_;  // what was known then; until take_remote()
     coord::Zxid read_at_{};
     std::map<std::string, coord::Zxid> compared_at_;  // by site
     std::shared_ptr<const sites::Sites> sites_;
