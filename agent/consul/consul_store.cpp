@@ -50,7 +50,10 @@ struct ConsulStore::State {
     void settled(coord::Zxid zxid);
     coord::Task<Result<void>> reached(coord::Zxid zxid);
     coord::Task<Result<void>> sync();
+    coord::Task<Result<void>> sync_held(const keys::KeyHolds& held);
     coord::Task<Result<void>> make_roots();
+    coord::Task<Result<Ending>>
+    end_here(const std::string& id, std::optional<std::int32_t> renewal, const keys::KeyHolds& all);
     coord::Task<Result<bool>> have_master_end(const std::string& session);
     coord::Task<Result<coord::Zxid>> commit(std::vector<coord::Op> ops);
     coord::Task<Result<KvPlan>> plan_guarded(const std::vector<KvOperation>& operations);
@@ -166,6 +169,44 @@ ConsulStore::State::read_generations_of(const std::string& session) {
     return keys::read_generations(client, std::move(paths));
 }
 
+coord::Task<Result<void>> ConsulStore::State::sync_held(const keys::KeyHolds& held) {
+    const auto current = co_await sync();
+    if (current && keys::is_any_dropped(held)) co_return Errc::quota_exceeded;
+    co_return current;
+}
+
+coord::Task<Result<Ending>> ConsulStore::State::end_here(const std::string& id,
+                                                         std::optional<std::int32_t> renewal,
+                                                         const keys::KeyHolds& all) {
+    coord::Error error = Errc::bad_version;
+    for (int races = 0; races < races_max;) {
+        // After sync(), the view has all keys that were locked before this version was read.
+        const auto last = co_await client.exists(renewal_path(id));
+        if (!last && last.error() != Errc::no_node) co_return last.error();
+        if (renewal && last && last->version != *renewal) co_return Ending::renewed;
+        const auto generations = co_await read_generations_of(id);
+        if (!generations) co_return generations.error();
+        const auto current = co_await sync_held(all);
+        if (!current) co_return current.error();
+        const auto& sessions = records.sessions();
+        const auto session = sessions.find(id);
+        if (session == sessions.end()) co_return Ending::gone;
+        const auto ending = session->second;
+        const auto keys = kv.locked_by(id);
+        auto end =
+            plan_end(*ending, last ? std::optional(last->version) : std::nullopt, keys, records);
+        keys::expect_generations(*generations, end.ops);
+        const auto done = co_await commit(std::move(end.ops));
+        for (std::size_t i = 0; done && i < end.keys; ++i) key_ended(*ending, *keys[i]);
+        if (done && end.is_complete) co_return Ending::gone;
+        if (done) continue;
+        error = done.error();
+        if (!coord::is_conflict(error)) break;
+        ++races;
+    }
+    co_return error;
+}
+
 ConsulStore::ConsulStore(coord::Client& client, keys::KvStore& kv)
     : state_(std::make_shared<State>(client, kv)) {}
 ConsulStore::~ConsulStore() { stop(); }
@@ -221,34 +262,7 @@ coord::Task<Result<Ending>> ConsulStore::end(std::string id, std::optional<std::
     }
     const auto all = co_await state->kv.hold(keys::keys_below(""));
     if (!all) co_return all.error();
-    coord::Error error = Errc::bad_version;
-    for (int races = 0; races < races_max;) {
-        // After sync(), the view has all keys that were locked before this version was read.
-        const auto last = co_await state->client.exists(renewal_path(id));
-        if (!last && last.error() != Errc::no_node) co_return last.error();
-        if (renewal && last && last->version != *renewal) co_return Ending::renewed;
-        const auto generations = co_await state->read_generations_of(id);
-        if (!generations) co_return generations.error();
-        const auto current = co_await state->sync();
-        if (!current) co_return current.error();
-        if (keys::is_any_dropped(*all)) co_return Errc::quota_exceeded;
-        const auto& sessions = state->records.sessions();
-        const auto session = sessions.find(id);
-        if (session == sessions.end()) co_return Ending::gone;
-        const auto ending = session->second;
-        const auto keys = state->kv.locked_by(id);
-        auto end = plan_end(
-            *ending, last ? std::optional(last->version) : std::nullopt, keys, state->records);
-        keys::expect_generations(*generations, end.ops);
-        const auto done = co_await state->commit(std::move(end.ops));
-        for (std::size_t i = 0; done && i < end.keys; ++i) state->key_ended(*ending, *keys[i]);
-        if (done && end.is_complete) co_return Ending::gone;
-        if (done) continue;
-        error = done.error();
-        if (!coord::is_conflict(error)) break;
-        ++races;
-    }
-    co_return error;
+    co_return co_await state->end_here(id, renewal, *all);
 }
 
 coord::Task<Result<KvPlan>> ConsulStore::run(std::vector<KvOperation> operations) {
