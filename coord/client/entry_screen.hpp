@@ -31,7 +31,7 @@ public:
     virtual Verdict
     begin_entry(const std::string& path, std::string_view data, const Stat& stat) = 0;
     virtual void end_entry() = 0;
-    // What has been parsed is published between these two.
+    // The parsed entries are published between these two.
     virtual void begin_step() = 0;
     virtual void end_step() = 0;
     virtual void removed(std::string_view path) = 0;

@@ -56,7 +56,7 @@ public:
     [[nodiscard]] bool lists_by_prefix() const { return is_fed() && !is_refused_; }
 
 private:
-    // What the server sends on this connection.
+    // The scope in which the server sends changes on this connection.
     [[nodiscard]] FeedScope scope() const;
     Task<Result<void>> choose(const std::vector<std::string>& children, FollowRequest::Verb first);
     [[nodiscard]] std::string path_of(std::string_view child) const;

@@ -38,8 +38,8 @@ enum class Following {
     everything,
     chosen,            // only the children given to follow(), and what is below them
     chosen_and_names,  // those, and the names of all children
-    // As `chosen`, with a depth of 1, and a child may be any_with_prefix(). What unfollow() leaves
-    // unfollowed is reported as removed.
+    // As `chosen`, with a depth of 1, and a child may be any_with_prefix(). unfollow() reports the
+    // children that are no longer followed as removed.
     chosen_by_prefix,
 };
 

@@ -6,7 +6,7 @@
 // Thread:  http.
 // Holds:   all writes of an agent share one connection to the core. So only a few writes of data are on
 //          their way at a time, and callers take turns with the others. Urgent requests never wait here.
-//          Nobody is refused unless an operator has set a rate limit.
+//          No caller is refused unless an operator has set a rate limit.
 // Fails:   429 if a request would wait for its rate limit for more than five seconds.
 
 #include "coord/base/async.hpp"

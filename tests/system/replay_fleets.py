@@ -162,7 +162,7 @@ class RosterHost(Host):
                               timeout=60 * PATIENCE, env={**os.environ, "ROSTER_HTTP_ADDR": f"{self.address}:8500"})
 
     def lines(self):
-        """All that `roster status` lists, except for what is on purpose."""
+        """The lines of `roster status`, except for those of planned work."""
         status = json.loads(self.roster("status", "--json").stdout or "{}")
         return [line for section in ("Wrong", "Soon", "Notices") for line in status.get(section, [])]
 

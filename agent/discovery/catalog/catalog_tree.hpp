@@ -58,7 +58,7 @@ public:
     // The next settled() publishes their changes.
     Guard& guard() { return guard_; }
     Guard& floor_tests() { return floor_.tests(); }
-    // Whether the agent that had registered a held instance is there again, with its data.
+    // Whether the agent that had registered a held instance has returned with its data.
     [[nodiscard]] bool is_agent_back(const InstanceView& instance) const;
     void set_connected(bool connected);
 

@@ -77,7 +77,7 @@ public:
         net::HostPort to;
     };
     // Returns the due probes, and forgets losses that are too old. Call it a few times a second
-    // until is_idle(). `is_agent_back`: the instance's agent is there again, and so has registered
+    // until is_idle(). `is_agent_back`: the instance's agent has returned, and so has registered
     // all that it has within some seconds.
     std::vector<Probe> take_due(TimePoint now, const Test& is_agent_back = {});
     void report(const Probe& probe, bool is_connected, TimePoint now);

@@ -228,7 +228,7 @@ void EntryQuarantine::try_next() {
     if (now - started_ < (crashes == crashes_max ? changed_is_tried_after : first_trial_after))
         return;
     if ((crashes > 1 || was_last_alone_) && now - last_trial_ < crash_follows_within) return;
-    // If nobody reads it, as without the core, the others go on.
+    // If no cache reads it, as without the core, the others go on.
     for (auto at = next; at != suspects_.end(); ++at) {
         if (at->second.crashes != crashes) continue;
         if (at->second.state != waiting && at->second.state != released) continue;

@@ -48,7 +48,7 @@ struct HostWatchOptions {
     std::function<coord::Task<coord::Error>()> try_write = {};
     // Whether to try that every ten seconds, even without a request.
     std::function<bool()> doubts_writes = [] { return false; };
-    // What this host's server refuses does not matter then.
+    // Refusals of this host's server do not matter then.
     std::function<bool()> uses_other_server = [] { return false; };
     std::chrono::milliseconds write_patience{2'000};
 };

@@ -49,6 +49,22 @@ TEST(Feed, a_request_needs_a_known_verb_scope_and_depth) {
     EXPECT_FALSE(is_follow_request(feed_bytes(FollowRequest{FollowRequest::Verb{6}})));
 }
 
+TEST(Feed, a_page_of_names_is_refused_if_it_is_cut_or_names_nothing_to_go_on_from) {
+    const auto read = [](const std::string& bytes) {
+        Decoder in(bytes);
+        const auto page = PageOfNames::decode(in);
+        return in.failed() ? std::nullopt : std::optional(page);
+    };
+    const PageOfNames page{{"a", "b"}, false};
+    const auto bytes = feed_bytes(page);
+
+    EXPECT_EQ(read(bytes), page);
+    for (std::size_t size = 0; size < bytes.size(); ++size)
+        EXPECT_FALSE(read(bytes.substr(0, size))) << size;
+    EXPECT_TRUE(read(feed_bytes(PageOfNames{{}, true})));
+    EXPECT_FALSE(read(feed_bytes(PageOfNames{{}, false})));
+}
+
 TEST(Feed, a_frame_has_records_up_to_its_end) {
     using Kind = FeedChange::Kind;
     const std::vector<FeedRecord> records{
