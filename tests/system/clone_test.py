@@ -3,9 +3,11 @@
 import json
 import pathlib
 import shutil
+import signal
 
 import cases
 import machines
+import needs
 from bare_hosts import BareHosts
 from readings import ask, metric
 from roster import wait_until
@@ -23,6 +25,37 @@ class Clones(BareHosts):
 
     def problems(self, host):
         return {(line["Name"], line.get("Problem")) for line in json.loads(host.roster("status", "--json", fails=None).stdout)["Wrong"]}
+
+    def clone(self, original, copy):
+        shutil.copytree(original.data, copy.data, ignore=lambda folder, names: [name for name in names if name.endswith(".sock")])
+        copy.start()
+        wait_until("the copy notices that its name is taken", lambda: metric(copy, "roster_registrar_name_taken") == 1, 30)
+
+    @needs.root  # Commands count only in folders that belong to root.
+    def test_a_clone_leaves_a_job_to_its_original_even_if_that_is_slower(self):
+        first, original, copy = self.hosts
+        for host in (original, copy):
+            host.configure(f"[coord]\nsession_timeout = '30s'\n[[command]]\nname = 'mark'\nrun = ['/usr/bin/touch', '{host.directory}/ran']\n")
+        first.start()
+        original.start()
+        original.roster("join", first.invite())
+        wait_until("it offers the command", lambda: "mark" in first.roster("jobs", "commands").stdout)
+        self.clone(original, copy)
+
+        def state():
+            job = json.loads(first.roster("jobs", "show", "1", "--json", fails=None).stdout)
+            return [turn["State"] for turn in job["Turns"]]
+
+        original.process.send_signal(signal.SIGSTOP)
+        try:
+            first.roster("jobs", "run", "mark", "--on", original.name, "--wait", "0s", fails=None)
+            wait_until("the task can be claimed", lambda: state() == ["ordered"])
+            first.roster("kv", "put", "later", "yes")
+            wait_until("the clone knows of a later change", lambda: copy.roster("kv", "get", "later", fails=None).returncode == 0)
+        finally:
+            original.process.send_signal(signal.SIGCONT)
+        wait_until("the job is done", lambda: state() == ["done"])
+        self.assertEqual([(host.directory / "ran").exists() for host in (original, copy)], [True, False])
 
     def test_a_copy_of_a_joined_host_is_reported_everywhere_and_waits_for_an_operator(self):
         first, second, copy = self.hosts
@@ -48,10 +81,7 @@ class Clones(BareHosts):
 
         second.roster("register", "--name", "web", "--port", "80")
         wait_until("it is registered", lambda: first.addresses("web") == [second.address])
-        shutil.copytree(data, copy.data, ignore=lambda folder, names: [name for name in names if name.endswith(".sock")])
-        copy.start()
-
-        wait_until("the copy notices that its name is taken", lambda: metric(copy, "roster_registrar_name_taken") == 1, 30)
+        self.clone(second, copy)
         self.assertEqual(metric(copy, "roster_registrar_writes_total"), 0)
         self.assertEqual(metric(copy, "roster_registrar_takeovers_total"), 0)
         self.assertEqual(metric(second, "roster_registrar_takeovers_total"), 0)
