@@ -287,7 +287,7 @@ class Mended(unittest.TestCase):
         self.assert_holds(make(*steps, sites=((1, 1), (1, 1)), features=["exclusive"]), "problem active_site_down", "problem sites_differed")
 
     def test_a_connection_to_a_lost_site_is_closed(self):
-        self.assert_holds(make(("wan_cut", 30, 70, 0), sites=((1, 1), (1, 1)), features=["failover", "connections"]), "step wan_cut")
+        self.assert_holds(make(("wan_cut", 30, 70, 0), sites=((1, 1), (1, 1)), features=["failover", "connections"]), "site by connection")
 
     def test_an_instance_that_refuses_is_left_out_has_one_alert_and_does_not_count_for_the_gate(self):
         async def script(turn):
