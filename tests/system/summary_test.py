@@ -112,6 +112,9 @@ class Summary(unittest.TestCase):
         (self.folder / "allowed-skips").write_text("some_test.*  CI has nothing\n")
         self.assertEqual(self.summary(ci="true"), (0, "1 passed, 0 failed, 3 skipped"))
 
+        (self.folder / "allowed-skips").write_text("root  CI is not root\n")
+        self.assertEqual(self.summary(ci="true"), (1, "1 passed, 1 failed, 2 skipped"))
+
         for program, code in (("ctest", 1), ("no-such-program", 0)):
             (self.folder / "allowed-skips").write_text(f"[without {program}]\nsome_test.*  only it can install the peer\n")
             self.assertEqual(self.summary(ci="true")[0], code)
