@@ -35,12 +35,12 @@ def mirror():
     return next(line.split()[0] for line in targets.splitlines() if re.search(r" (bookworm|trixie) Debian main$", line))
 
 
-def debian(release, folder):
+def debian(release, folder, *packages):
     tree = folder / release
     if not tree.exists():
         half = folder / f"{release}.half"
         shutil.rmtree(half, ignore_errors=True)
-        run("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus", release, half, mirror())
+        run("debootstrap", "--variant=minbase", ",".join(["--include=systemd,systemd-sysv,dbus", *packages]), release, half, mirror())
         half.rename(tree)
     return tree
 
