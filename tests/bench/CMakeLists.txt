@@ -1,5 +1,7 @@
 # Benchmarks: the target `benchmarks` builds them. The tests below only check that they run.
-add_compile_options(-O2)
+if(NOT CMAKE_CXX_FLAGS MATCHES "--coverage|-fsanitize=")  # Those builds measure nothing, and GCC 12 crashes with the first.
+  add_compile_options(-O2)
+endif()
 add_custom_target(benchmarks)
 add_dependencies(all_tests benchmarks)
 
