@@ -73,6 +73,7 @@ class AbsentHosts(BareHosts):
         self.assertEqual(self.members_of(third)[fifth.name]["Status"], 3)
         self.assertTrue(self.find_line(third, "OnPurpose", fifth.name))
         second.roster("members", "forget", fifth.name)
+        self.assertNotIn(fifth.name, self.members_of(second))
         del states[fifth.name]
         self.await_states((first, second, third), {**states, fourth.name: "lost"})
         self.assertRegex(second.refusal("members", "forget", fifth.name), "no absent host")

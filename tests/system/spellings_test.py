@@ -154,6 +154,7 @@ class Spellings(unittest.TestCase):
         wait_until("it is absent", lambda: self.first.get("/v1/roster/overview").json()["Hosts"]["Absent"])
 
         self.assertEqual(self.roster("members", "forget", "HOST2").returncode, 0)
+        self.assertEqual(len(self.first.get("/v1/agent/members").json()), 1)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <strings.h>
 
 namespace agent::cli {
 namespace {
@@ -156,11 +157,30 @@ int revoke(const Console& console, const std::string& http_addr, const std::stri
     return exit_ok;
 }
 
+bool may_be_listed(const ApiClient& api, const std::string& node) {
+    const auto read = read_objects(api.get("/v1/agent/members"),
+                                   [](const JsonReader& member) { return member.text("Name"); });
+    const auto* names = std::get_if<std::vector<std::string>>(&read);
+    return names == nullptr || std::ranges::any_of(*names, [&](const std::string& name) {
+               return ::strcasecmp(name.c_str(), node.c_str()) == 0;
+           });
+}
+
 int forget(const Console& console, const std::string& http_addr, const std::string& node) {
-    const auto result = ApiClient(http_addr).put(
-        "/v1/agent/force-leave/" + coord::percent_encode(node), std::string());
+    const ApiClient api(http_addr);
+    const auto result =
+        api.put("/v1/agent/force-leave/" + coord::percent_encode(node), std::string());
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "members forget", *failure);
+    // The list is the master's, and follows a moment later.
+    for (AgentStart patience; may_be_listed(api, node);) {
+        if (patience.has_time()) continue;
+        return complain(console,
+                        "members forget",
+                        {exit_late,
+                         printable(node) + " was forgotten, but the list does not show that yet: "
+                                           "see 'roster status'"});
+    }
     console.out << printable(node) << ": no longer on the list\n";
     return exit_ok;
 }
