@@ -175,7 +175,9 @@ int restore(const Console& console, const SnapshotOptions& options) {
     if (aside) console.out << "the previous data is now in " << aside->string() << "\n";
     console.out << core->path.string()
                 << ": restored the snapshot as a new cluster of one server.\n"
-                   "Start the agent here. "
+                   "If you only want to read this copy, leave the cluster's servers alone.\n"
+                   "If it is to replace the cluster's core, start the agent here, and then do "
+                   "this.\n"
                 << others_start_again;
     return exit_ok;
 }
