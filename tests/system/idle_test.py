@@ -21,7 +21,9 @@ class IdleAgent(unittest.TestCase):
             host.roster("register", "--name", "web", "--port", "80")
             wait_until("it is answered", lambda: host.addresses("web"))
             pid = host.find_agent()
-            is_sanitized = "san.so" in pathlib.Path(f"/proc/{pid}/maps").read_text()  # A sanitizer has memory and threads of its own.
+            # A sanitizer has memory and threads of its own, and the counts of gcov take 10 MB.
+            program = pathlib.Path(f"/proc/{pid}/exe").read_bytes()
+            is_instrumented = any(name in program for name in (b"libasan.so", b"libtsan.so", b".gcda"))
             own_thread = pathlib.Path(f"/proc/{pid}/task/{pid}")
 
             def count_own_wakes():
@@ -34,7 +36,7 @@ class IdleAgent(unittest.TestCase):
                 wait_until("it has listed the listeners", lambda: count_own_wakes() >= own + 20)
                 return count_wakes(pid) - count_own_wakes() == others
 
-            if not is_sanitized:
+            if not is_instrumented:
                 wait_until("no other thread wakes", others_sleep)
                 self.assertLess(anonymous_mb(pid), 7)
             self.assertEqual(host.addresses("web"), [host.address])
