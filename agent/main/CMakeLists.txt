@@ -16,6 +16,9 @@ add_executable(roster)
 target_link_libraries(roster PRIVATE program_main module_list)
 set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)  # Newer versions of CMake would use the next option themselves.
 target_link_options(roster PRIVATE LINKER:--dependency-file=$<TARGET_FILE:roster>.inputs)  # for packaging/notices
+if(CMAKE_CXX_FLAGS MATCHES "--coverage")
+  target_sources(roster PRIVATE ${PROJECT_SOURCE_DIR}/cmake/save_counts.c)
+endif()
 
 # The same objects without any module, for the tests.
 add_executable(roster_without_modules EXCLUDE_FROM_ALL)

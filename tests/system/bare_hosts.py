@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 import machines
-from roster import BINARY, DIG, PATIENCE, wait_until
+from roster import BINARY, DIG, PATIENCE, save_counts, wait_until
 
 
 class Operator:
@@ -96,6 +96,7 @@ class Host(Operator):
 
     def kill(self):
         if self.process and self.process.poll() is None:
+            save_counts(self.process.pid)
             self.process.kill()
             self.process.wait(10)
 

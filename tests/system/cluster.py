@@ -12,7 +12,7 @@ import unittest
 
 import needs
 from readings import metric, samples
-from roster import BINARY, DIG, PATIENCE, Reply, free_network, wait_until
+from roster import BINARY, DIG, PATIENCE, Reply, free_network, save_counts, wait_until
 
 
 class Server:
@@ -53,6 +53,7 @@ peer_plain = true
 
     def kill(self):
         if self.process and self.process.poll() is None:
+            save_counts(self.process.pid)
             self.process.kill()
             self.process.wait(10)
 

@@ -11,6 +11,7 @@ import os
 import pathlib
 import random
 import re
+import select
 import shutil
 import signal
 import socket
@@ -37,6 +38,7 @@ DIG = ("dig", "+tries=1", f"+time={round(2 * PATIENCE)}")
 DIG_ON_LOOPBACK = (*DIG, "-b", "127.0.0.2", "@127.0.0.1")
 # With TEST_FOLLOW=asked, a test's agents follow only what they are asked for: see Agent.follow_asked().
 FOLLOW = os.environ.get("TEST_FOLLOW", "all")
+COUNTS_LINES = "GCOV_ERROR_FILE" in os.environ  # The preset `coverage` sets it.
 SERVERS = {}  # that they ask, by ensemble
 NO_CONFIG = ("--config", "/dev/null")  # Without it, an agent reads the machine's /etc/roster.
 # Java's best compiler and its parallel collector cost more than they save in a test.
@@ -46,6 +48,14 @@ QUICK_JAVA = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 def absent_if_asked(case):
     """Marks a case that uses the agent's own core or whole catalog. It does not exist with TEST_FOLLOW=asked."""
     return None if FOLLOW == "asked" else case
+
+
+def save_counts(pid):
+    """Call it just before you kill an agent. With gcov, the agent then saves its counts and kills itself: see cmake/save_counts.c."""
+    if COUNTS_LINES:
+        with contextlib.suppress(ProcessLookupError), open(os.pidfd_open(pid)) as process:
+            signal.pidfd_send_signal(process.fileno(), signal.SIGRTMAX)
+            select.select([process], [], [], 3)
 
 
 def wait_until(what, condition, seconds=15.0, every=0.02):
@@ -201,6 +211,8 @@ class Agent:
         return sorted(entry["Service"]["Port"] for entry in self.get(f"/v1/health/service/{service}?passing").json())
 
     def kill(self):
+        if self.process.poll() is None:
+            save_counts(self.process.pid)
         self.process.kill()
         self.process.wait(10)
 

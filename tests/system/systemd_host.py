@@ -13,12 +13,15 @@ import unittest
 
 import needs
 from readings import ask
-from roster import BINARY, PATIENCE, ROOT, wait_until
+from roster import BINARY, COUNTS_LINES, PATIENCE, ROOT, save_counts, wait_until
 
 # Give these to enter(): a systemd host has the programs and users of the private host around it.
 SYSTEMD = ("systemd", "dbus", "polkitd", "cmake")
 # LeakSanitizer traces its own process. The sandbox of the agent forbids this, and so does the kernel after setuid(2).
-SANITIZERS = ["ASAN_OPTIONS=detect_leaks=0", "TSAN_OPTIONS=halt_on_error=1", "UBSAN_OPTIONS=print_summary=1", "GCOV_ERROR_FILE=/dev/null"]
+SANITIZERS = ["ASAN_OPTIONS=detect_leaks=0", "TSAN_OPTIONS=halt_on_error=1", "UBSAN_OPTIONS=print_summary=1"]
+# The folder of the build is /run/counts on the host, if the program counts its lines for gcov.
+COUNTS = pathlib.Path(BINARY).resolve().parent if COUNTS_LINES else ""
+SANITIZERS += ["GCOV_ERROR_FILE=/dev/null", "GCOV_PREFIX=/run/counts", f"GCOV_PREFIX_STRIP={len(COUNTS.parts) - 1}"] if COUNTS else []
 IS_SANITIZED = "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ
 FINDING = re.compile(r"SUMMARY: \w+Sanitizer: ")
 
@@ -29,7 +32,7 @@ class SystemdHost:
     def __init__(self, share, tree="", lasting=False):
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="roster-systemd-"))
         self.root.chmod(0o755)
-        self.settings = {"SHARE": str(share), "TREE": str(tree), "LASTING": "yes" if lasting else ""}
+        self.settings = {"SHARE": str(share), "TREE": str(tree), "LASTING": "yes" if lasting else "", "COUNTS": str(COUNTS)}
         self.findings = []  # of sanitizers
         if lasting and IS_SANITIZED:
             (self.root / "var/log/journal").mkdir(parents=True)  # Their reports must outlast a reboot.
@@ -83,6 +86,8 @@ class SystemdHost:
             try:
                 if IS_SANITIZED:
                     self.read_findings()
+                if COUNTS:
+                    self.save_counts()
             finally:
                 os.kill(self.pid, signal.SIGKILL)
                 self.unshare.wait()
@@ -90,6 +95,12 @@ class SystemdHost:
         shutil.rmtree(self.root, ignore_errors=True)
         findings, self.findings = self.findings, []
         assert not findings, "\n".join(findings)
+
+    def save_counts(self):
+        for pid in pathlib.Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text().split():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It may already have ended.
+                if pathlib.Path(f"/proc/{pid}/comm").read_text() == "roster\n":
+                    save_counts(int(pid))
 
     def read_findings(self):
         """systemd restarts an agent that a sanitizer has ended, so the test may not have noticed."""
