@@ -105,6 +105,11 @@ class ReleaseChecks(unittest.TestCase):
         (self.build / "enough").touch()
         self.assertEqual([self.check(), self.ran().count("quick")], [PASSED, 1])
 
+    def test_a_step_gets_the_signals_that_a_job_in_the_background_ignores(self) -> None:
+        self.have(interrupts_itself="trap 'exit 0' INT; kill -INT $$; exit 1")
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.SIG_IGN))
+        self.assertEqual(self.check(), PASSED)
+
     def test_no_result_counts_after_a_source_was_touched(self) -> None:
         self.have(edits="touch -d 2001-01-01 ../../packaging/build")
         self.assertEqual([self.check(), self.check("--report")], [FAILED, LEFT])
