@@ -386,6 +386,23 @@ session_timeout = "4s"
         wait_until("a negative answer has the serial too", lambda: f" {serial(first.dns_port)} " in
                    dig(second.dns_port, "nothing.roster.internal", "A", key=None))
 
+    def test_a_transfer_has_exactly_what_is_left_after_most_names_have_gone(self):
+        agent = self.agent()
+        everything, left = range(300), range(0, 300, 20)
+        for number in everything:
+            self.register(agent, number)
+        wait_until("the zone has all", lambda: addresses(agent.dns_port) == set(map(self.address, everything)), every=0.2)
+
+        for number in everything:
+            if number not in left:
+                agent.put(f"/v1/agent/service/deregister/web-{number}")
+
+        wait_until("the zone has the rest", lambda: addresses(agent.dns_port) == set(map(self.address, left)), every=0.2)
+        fresh = self.agent(name="beta", connect=agent.coord)  # It has never had the other names.
+        for name in ZONES:
+            ours, theirs = of_one_version(*(lambda port=one.dns_port, name=name: zone(port, name) for one in (agent, fresh)))
+            self.assertEqual(ours, theirs)
+
     def test_after_a_restart_the_serial_continues_and_secondaries_get_the_whole_zone(self):
         agent = self.agent()
         self.register(agent, 1)

@@ -248,6 +248,23 @@ class Commands(Case):
 
             self.await_answer(True)
 
+    def test_a_drain_of_an_id_that_several_machines_have_drains_none(self):
+        def passing():
+            return {entry["Node"]["Node"] for entry in self.server.get("/v1/health/service/print?passing&consistent").json()}
+
+        nodes = {f"printer{number}" for number in range(7)}
+        for node in nodes:
+            self.server.put("/v1/catalog/register", {"Node": node, "Address": self.printer.address, "Service": {"Service": "print"}})
+
+        reply = self.server.request("PUT", "/v1/roster/drain/print?now")
+        self.assertEqual((reply.status, b"printer0" in reply.body), (400, True), reply.body)
+        self.assertNotEqual(roster(self.server, "drain", "--force", "print").returncode, 0)
+        self.assertEqual(self.server.request("PUT", "/v1/roster/drain/scan?now&node=printer3").status, 404)
+
+        self.server.put("/v1/roster/drain/print?now&node=printer3")
+        wait_until("the chosen one is out", lambda: "printer3" not in passing())
+        self.assertEqual(passing(), nodes - {"printer3"})
+
     def test_what_cannot_work_is_refused_and_registers_nothing(self):
         far = ("--address", "192.0.2.9")  # This cluster has no checker.
         for flags in ((), (*far, "--check-command", "true"), (*far, "--check-ttl", "5s"), (*far, "--check-tcp", ":631"), (*far, "--ephemeral"),

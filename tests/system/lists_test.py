@@ -5,8 +5,10 @@ import concurrent.futures
 import gzip
 import http.client
 import json
+import random
 import subprocess
 import unittest
+import urllib.parse
 
 import following_test
 from readings import metric
@@ -55,6 +57,18 @@ class Lists(following_test.Cluster):
         self.assertEqual(list(json.loads(self.server.get("/v1/agent/services").body)), ids)
         self.assertEqual(list(json.loads(self.server.get("/v1/agent/checks").body)),
                          ["_service_maintenance:web-7", *(f"service:{one}" for one in ids)])
+
+    def test_a_filter_that_takes_too_long_gets_an_error_and_no_part_of_the_list(self):
+        notes = "".join(random.Random(1).choices("ab", k=3500))
+        for number in range(1, 201):
+            self.register(self.server, "long", number, Check={"TTL": "1h", "Notes": notes})
+        slow = " and ".join(f'Notes not matches "a[ab]{{{400 + more}}}c"' for more in range(16))  # It is true for all.
+
+        reply = self.server.get(f"/v1/health/checks/long?consistent&filter={urllib.parse.quote(slow)}")
+
+        self.assertEqual(reply.status, 400)
+        self.assertIn(b"too long", reply.body)  # A filter that is not valid has the same status.
+        self.assertEqual(len(self.server.get("/v1/health/checks/long?filter=ServiceName==long").json()), 200)
 
     def test_a_change_writes_one_instance_for_all_who_wait(self):
         path = f"{WEB}?passing&index={self.server.get(f'{WEB}?passing').index}"

@@ -276,6 +276,32 @@ class Strangers(unittest.TestCase):
             client.sendall(b"ruok")
             self.assertEqual(client.recv(10), b"imok")
 
+    def test_a_session_that_is_too_large_is_refused_and_not_created(self):
+        agent = self.agent()
+
+        replies = self.send(agent, [("PUT", "/v1/session/create", {}, json.dumps({"Name": name})) for name in ("x" * 100_000, "small")], user=NOBODY)
+
+        self.assertEqual([status for status, _ in replies], [400, 200])
+        self.assertEqual([session["Name"] for session in agent.get("/v1/session/list?consistent").json()], ["small"])
+
+    @absent_if_asked
+    def test_a_rate_limit_slows_down_only_the_user_or_token_that_it_names(self):
+        agent = self.agent('access_control = "on"')
+        limited = agent.put("/v1/acl/bootstrap").json()
+        other = agent.put("/v1/acl/token", {"Policies": [{"Name": "global-management"}]}).json()
+        agent.config.write_text(f'rate_limits = {{ nobody = 2, no-such-user = 1, "{limited["AccessorID"]}" = 2 }}\n{agent.config.read_text()}')
+        agent.put("/v1/agent/reload")
+
+        def is_delayed(user=0, token=None):
+            before = metric(agent, "roster_http_rate_delayed_total")
+            replies = self.send(agent, [("GET", "/v1/agent/services", {"X-Consul-Token": token["SecretID"]} if token else {})] * 4, user=user)
+            self.assertEqual([status for status, _ in replies], [200] * 4)
+            return metric(agent, "roster_http_rate_delayed_total") > before
+
+        wait_until("the user is slowed down", lambda: is_delayed(user=NOBODY))
+        wait_until("the token is slowed down", lambda: is_delayed(token=limited))
+        self.assertEqual([is_delayed(), is_delayed(user=NOBODY - 1), is_delayed(token=other)], [False] * 3)
+
     def test_a_check_has_only_the_rights_of_its_author(self):
         agent = self.agent('access_control = "on"', "checks.enable_script_checks = true")
         own = f"http://127.0.0.1:{agent.http_port}"
@@ -362,6 +388,26 @@ class Strangers(unittest.TestCase):
         for path in "/v1/health/state/any", "/v1/health/node/far":
             self.assertEqual([self.is_told(asker, path, one, user=NOBODY) for one in ("", token)], [False, True], path)
         self.assertEqual([self.is_told(asker, "/v1/health/checks/db", user=user) for user in (0, NOBODY)], [True, False])
+
+    @absent_if_asked
+    def test_a_server_answers_for_a_stranger_with_the_rights_of_the_anonymous_token(self):
+        server = self.agent('access_control = "on"')  # It takes the other agent for root.
+        for name in "web", "db":
+            server.put("/v1/agent/service/register", {"Name": name, "Check": {"TTL": "1h"}})
+        server.put("/v1/acl/bootstrap")
+        server.put("/v1/acl/policy", {"Name": "web", "Rules": 'service "web" { policy = "read" }\nnode_prefix "" { policy = "read" }'})
+        server.put("/v1/acl/token/00000000-0000-0000-0000-000000000002", {"Policies": [{"Name": "web"}]})
+        asker = self.agent('access_control = "on"', 'node = "asker"', 'catalog.follow = "asked"',
+                           f'catalog.servers = ["http://127.0.0.1:{server.http_port}"]', http=8502, coord=f'connect = "{server.coord}"')
+        wait_until("it knows the anonymous token", lambda: self.from_afar(asker, [("GET", "/v1/health/service/web")])[0][0] == 200)
+
+        def services(send):
+            (status, body), = send(asker, [("GET", "/v1/health/state/any?consistent")])
+            self.assertEqual(status, 200, body)
+            return {check["ServiceName"] for check in json.loads(body)} - {""}
+
+        self.assertEqual(services(self.send), {"web", "db"})
+        self.assertEqual(services(self.from_afar), {"web"})
 
     @absent_if_asked
     def test_an_excerpt_has_the_secrets_of_checks_only_for_writers_and_agents(self):

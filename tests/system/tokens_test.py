@@ -62,6 +62,25 @@ class Rights(Case):
         self.assert_refused(f"policy/{READ_ONLY}", {"Name": "mine"}, "cannot be changed", 403)
         self.assert_refused(f"policy/{READ_ONLY}", None, "cannot be deleted", 403, "DELETE")
 
+    def test_a_check_of_an_external_service_needs_the_right_to_write_that_service(self):
+        for node, id, name in (("far", "1", "web"), ("far", "2", "db"), ("other", "1", "db")):
+            self.agent.put("/v1/catalog/register", {"Node": node, "Address": "127.0.0.9", "Service": {"ID": id, "Service": name}})
+        self.agent.put("/v1/acl/policy", {"Name": "web", "Rules": 'node "far" { policy = "write" }\nservice "web" { policy = "write" }'})
+        token = self.token(Policies=[{"Name": "web"}])
+
+        def register(node, *ids, **more):
+            body = {"Node": node, "Address": "127.0.0.9", "Checks": [{"Name": f"of-{id}", "ServiceID": id, "Status": "critical"} for id in ids]}
+            return self.agent.request("PUT", f"/v1/catalog/register?token={token}", body | more).status
+
+        def checks():
+            return {check["CheckID"] for check in self.agent.get("/v1/health/node/far?consistent").json()}
+
+        self.assertEqual([register("far", "2"), register("FAR", "2"), register("far", "", "1", "2"), register("other", "1"),
+                          register("far", Service={"Service": "db"}), register("far", "2", Service={"ID": "1", "Service": "web"})], [403] * 6)
+        self.assertEqual(checks(), set())
+        self.assertEqual(register("far", "", "1"), 200)
+        self.assertEqual(checks(), {"of-", "of-1"})
+
     def test_the_token_anonymous_is_no_token(self):
         self.assertEqual(self.rights("anonymous"), self.rights(""))
         self.assertEqual(self.agent.get("/v1/acl/token/self?token=anonymous").json(), self.agent.get(f"/v1/acl/token/{READ_ONLY}").json())
