@@ -3,9 +3,12 @@
 
 import collections
 import contextlib
+import http.client
+import json
 import os
 import pathlib
 import re
+import resource
 import signal
 import socket
 import ssl
@@ -18,6 +21,7 @@ import cases
 import installed_manual
 import needs
 from cluster import Cluster
+from readings import samples
 from roster import BINARY, PATIENCE, ROOT, wait_until
 
 
@@ -250,6 +254,31 @@ class OnLoopback(Cluster):
         wait_until("it is counted", lambda: leader.refused("malformed") >= 2)
         self.wait_for_links(self.servers, 2)
         self.create(leader, "/still")
+
+    def test_a_core_without_file_descriptors_says_so_and_accepts_clients_again(self):
+        if "libubsan" in subprocess.run(["ldd", BINARY], capture_output=True, text=True, check=False).stdout:
+            self.skipTest("UBSan needs a pipe to check an object")
+        server = self.make(1)[0].start()
+        self.wait_for_leader([server])
+        self.create(server, "/before")
+        kept = self.enterContext(contextlib.closing(http.client.HTTPConnection(server.host, server.http_port, timeout=10 * PATIENCE)))
+
+        def ask(path):
+            kept.request("GET", path)
+            return kept.getresponse().read().decode()
+
+        def failures():
+            return samples(ask("/metrics"))["roster_coord_accept_failures_total"]
+
+        self.assertEqual(failures(), 0)
+        limits = resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+        self.enterContext(socket.create_connection((server.host, server.client_port), 5 * PATIENCE))
+        wait_until("it has tried twice", lambda: failures() >= 2)
+        wait_until("it is a problem", lambda: "accept_failing" in [line["Problem"] for line in json.loads(ask("/v1/roster/overview"))["Wrong"]])
+
+        resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, limits)
+        self.create(server, "/before/after")
 
 
 if __name__ == "__main__":

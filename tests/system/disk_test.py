@@ -10,6 +10,7 @@ from kazoo.exceptions import SystemZookeeperError
 import cases
 import private_host
 from cluster import Cluster
+from readings import metric
 from roster import BINARY, Agent, fill_disk, wait_until
 
 MIB = 1 << 20
@@ -177,6 +178,30 @@ class FullDisk(Cluster):
         self.assertTrue(client.exists("/before"))
         self.free(others[0])
         wait_until("writes go on", lambda: self.written(client, "/after"))
+
+    def test_the_journal_goes_on_after_a_write_that_fitted_only_in_part(self):
+        folder = self.directory / "journal"
+        folder.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m,mode=700", "none", folder], check=True)
+        self.addCleanup(subprocess.run, ["umount", "-l", folder], capture_output=True)
+        agent = self.enterContext(Agent(data_dir=self.directory))
+        keys = [f"key/{number:02}" + str(number % 10) * 200 for number in range(40)]  # more than the rest of the file's last page
+        agent.put(f"/v1/kv/{keys[0]}", "x")
+        wait_until("the journal has a file", lambda: metric(agent, "roster_journal_bytes") > 0)
+
+        fill_disk(folder / "filler", 0)
+        for key in keys[1:-1]:
+            agent.put(f"/v1/kv/{key}", "x")
+        wait_until("the journal has stopped", lambda: metric(agent, "roster_journal_stopped") == 1)
+        agent.put(f"/v1/kv/{keys[-1]}", "x")
+        (folder / "filler").unlink()
+        wait_until("it goes on", lambda: metric(agent, "roster_journal_stopped") == 0)
+
+        agent.terminate()
+        again = self.enterContext(Agent(data_dir=self.directory))
+        entries = wait_until("it has read its journal", lambda: again.get("/v1/roster/journal?name=key/").json())
+        self.assertEqual([entry["Key"] for entry in entries], keys)
+        self.assertEqual(metric(again, "roster_journal_damaged_total"), 0)
 
 
 if __name__ == "__main__":

@@ -202,6 +202,37 @@ class Drain(unittest.TestCase):
         self.roster(0, "undrain", "web-82")
         self.expect_answered([81, 82])
 
+    @absent_if_asked
+    def test_after_a_crash_no_drain_ends_and_no_lost_role_returns_on_a_machine_without_an_agent(self):
+        def register(port, *tags):
+            service = {"Service": "db", "ID": f"db-{port}", "Port": port, "Tags": tags}
+            self.near.put("/v1/catalog/register", {"Node": "outside", "Address": "127.0.0.1", "Service": service})
+
+        def start_and_await(news):
+            self.near.put("/v1/agent/service/register", {"Name": news, "Port": 83})
+            self.far.log_path.unlink()
+            self.far.start()
+            wait_until("it has read the tree", lambda: self.far.healthy_ports(news))
+
+        demoted, earlier, later = (self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(3))
+        register(demoted, "primary")
+        register(earlier)
+        register(later)
+        self.roster(0, "drain", f"db-{earlier}", "--wait", "0s")
+        wait_until("one is drained", lambda: self.far.healthy_ports("db") == sorted([demoted, later]))
+        self.far.terminate()  # It saves its catalog.
+        register(demoted)
+        self.roster(0, "drain", f"db-{later}", "--wait", "0s")
+        start_and_await("first")
+
+        self.far.process.send_signal(signal.SIGABRT)  # The next start puts off the entries that it has just read.
+        self.far.process.wait()
+        start_and_await("second")
+
+        self.assertEqual(self.far.addresses("primary.db.service.roster.internal"), [])
+        self.assertIn(self.far.healthy_ports("db"), ([demoted], sorted([demoted, later])))
+        wait_until("the later drain holds too", lambda: self.far.healthy_ports("db") == [demoted])
+
 
 if __name__ == "__main__":
     cases.main()
