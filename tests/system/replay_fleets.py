@@ -17,7 +17,7 @@ import time
 
 import machines
 import needs
-from roster import BINARY, PATIENCE, Reply, wait_until
+from roster import BINARY, PATIENCE, Reply, save_counts, wait_until
 
 HERE = f"{machines.NETWORK}.254"  # Instances listen here, so a cut between hosts leaves them within reach.
 SESSION = 5  # seconds
@@ -88,7 +88,8 @@ class Host:
                                              *self.command()], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def kill(self):
-        if self.process:
+        if self.process and self.process.poll() is None:
+            save_counts(self.process.pid)
             self.process.kill()
             self.process.wait()
 
