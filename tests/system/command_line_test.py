@@ -131,6 +131,16 @@ class CommandLine(unittest.TestCase):
             self.expect(0, "register", file.name)
         wait_until("it is there", lambda: self.agent.healthy_ports("from-file") == [7])
 
+    def test_a_check_of_the_host_can_be_registered_from_a_file(self):
+        self.addCleanup(self.agent.request, "PUT", "/v1/agent/check/deregister/disk")
+        self.addCleanup(self.roster, "deregister", "on-disk")
+        self.expect(0, "register", "-", input='[[service]]\nname = "on-disk"\nport = 9\n[[check]]\nname = "disk"\nttl = "1h"\n')
+        self.assertEqual(self.agent.get("/v1/agent/checks").json()["disk"]["ServiceID"], "")
+
+        for report, ports in (("pass", [9]), ("fail", []), ("pass", [9])):
+            self.agent.put(f"/v1/agent/check/{report}/disk")
+            wait_until("the service follows the check", lambda ports=ports: self.agent.healthy_ports("on-disk") == ports)
+
     def test_with_flags_the_word_after_register_is_a_name(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "named").write_text("the program of the service")

@@ -1,7 +1,10 @@
 """Orders in a cluster of three servers and a plain member, without systemd: results, rights, progress, and masters that die."""
 
+import contextlib
+import http.client
 import json
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -66,6 +69,9 @@ class Jobs(BareHosts):
     def job(self, number):
         return self.ask("jobs", "show", str(number))
 
+    def shown(self, number):
+        return self.first.roster("jobs", "show", str(number), fails=None).stdout
+
     def states(self, job):
         return [turn["State"] for turn in job.get("Turns", [])]
 
@@ -103,6 +109,9 @@ class Jobs(BareHosts):
         noted = wait_until("the journal has it", lambda: self.ask("journal", "say"))
         self.assertEqual([(entry["Kind"], entry["Reason"], entry["By"]) for entry in noted], [("job", "a greeting", job["By"])])
         self.assertIn("root", job["By"])
+        shown = self.shown(job["ID"])
+        for part in (job["By"], "a greeting", *(f"\n{name} | <{text}>\n" for name in NAMES)):
+            self.assertIn(part, shown)
         self.assertIn("host2 | hello\n", self.first.roster("jobs", "run", "word", "word=hello", "--on", "host2").stdout)
 
         self.assertEqual(self.states(self.order("word", "word=a; rm -rf /", "--on", "host1")), ["refused"])
@@ -125,6 +134,7 @@ class Jobs(BareHosts):
         (self.hosts[2].directory / "broken").touch()
         job = self.order("count", "--on", "all", "--batch", "1", "--stop-on-failure")
         self.assertEqual((job["State"], self.states(job), self.runs(job["ID"])), ("failed", ["done", "done", "failed", "skipped"], [1, 1, 1, 0]))
+        self.assertEqual(re.findall(r"(?m)^(host\d) +(\w+)", self.shown(job["ID"])), list(zip(NAMES, self.states(job), strict=True)))
 
         turn, = self.order("flood", "--on", "host4")["Turns"]
         self.assertEqual((turn["State"], turn["ExitCode"], len(turn["Output"])), ("failed", None, 4096))
@@ -204,6 +214,7 @@ class Jobs(BareHosts):
         number = self.order("gate", "--on", "host4", "--wait", "0s")["ID"]
         wait_until("the job's progress",
                    lambda: [(turn.get("Percent"), turn["Output"]) for turn in self.job(number).get("Turns", [])] == [(40, "at the gate\n")])
+        wait_until("it is shown", lambda: re.search(r"\nhost4 +running .*40% waiting\n+host4 \| at the gate\n", self.shown(number)))
 
         def script(*before, text):
             return subprocess.Popen([*self.member.inside, *before, "sh", "-c", f"{BINARY} jobs progress {text}; read code; exit $code"],
@@ -284,6 +295,26 @@ class Jobs(BareHosts):
                 wait_until("it has caught up", lambda master=master, number=number: self.ask(
                     "jobs", "show", str(number), host=master).get("State") == "done", 60)
                 self.assertEqual(self.runs(number), [int(host in (other, self.member)) for host in self.hosts])
+
+
+class FullHost(unittest.TestCase):
+    def test_new_progress_takes_the_place_of_a_result_but_not_of_a_running_program(self):
+        agent = self.enterContext(Agent())
+        connection = self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", agent.http_port)))
+
+        def report(name, percent=1):
+            connection.request("PUT", f"/v1/roster/progress/{name}", json.dumps({"Percent": percent}).encode())
+            with connection.getresponse() as reply:
+                reply.read()
+                return reply.status
+
+        def state(name):
+            return {one["Name"]: one["State"] for one in agent.get("/v1/roster/jobs").json()["Progress"]}.get(name)
+
+        self.assertEqual({report(f"p{number}") for number in range(11_000)}, {200})
+        self.assertEqual([report("new"), report("p1", 100), report("new"), report("newer")], [429, 200, 200, 429])
+        wait_until("the new program is listed", lambda: state("new") == "running", every=0.5)
+        self.assertEqual(state("p0"), "running")
 
 
 class ForeignEnsemble(unittest.TestCase):

@@ -13,7 +13,7 @@ import unittest
 
 import cases
 import needs
-from roster import BINARY, Agent, absent_if_asked, free_port, wait_until
+from roster import BINARY, Agent, absent_if_asked, free_port, pause, wait_until
 
 
 NOBODY = 65534
@@ -133,6 +133,18 @@ class Lock(WithAgent):
         self.assertEqual(waiting.wait(100), -signal.SIGINT)
         holder.stdin.close()
         self.assertEqual(other.communicate(timeout=5)[0], "mine\n")
+
+    @absent_if_asked
+    def test_a_waiter_ends_with_its_signal_while_the_core_is_silent(self):
+        self.hold()
+        waiting = self.start(self.name, "--", "echo", "mine")
+        wait_until("it waits", lambda: len(self.contenders()) == 2)
+        pause(self.agent.process)
+        self.addCleanup(self.agent.process.send_signal, signal.SIGCONT)
+
+        waiting.terminate()
+
+        self.assertEqual((waiting.wait(100), waiting.stdout.read()), (-signal.SIGTERM, ""))
 
     def contenders(self):
         from kazoo.client import KazooClient

@@ -13,7 +13,7 @@ import time
 import cases
 from cluster import Server
 from operators import Operators
-from roster import wait_until
+from roster import free_port, wait_until
 
 
 class ThreeServers(Operators):
@@ -113,6 +113,21 @@ class Members(ThreeServers):
         self.assertEqual(self.found(leader, gone.peer_address)["Role"], "voter")
         self.write("/after")
         self.assert_has(gone, "/before", "/meanwhile", "/after")
+
+    def test_a_new_server_is_added_by_the_name_of_its_host(self):
+        first = self.first()
+        new = self.server([first])
+        address = f"127.0.0.1:{free_port()}"  # Only this address has a name on every machine.
+        new.config.write_text(new.config.read_text().replace(new.peer_address, address))
+        self.on(first, "servers", "add", "localhost", "--wait", "0s", code=4)
+        new.start()
+        wait_until("it waits", lambda: json.loads(self.on(first, "servers", "--json")).get("Waiting"))
+        self.on(first, "servers", "add", new.host, "--wait", "0s", code=4)
+        self.assertEqual(list(self.listed(first)), [first.peer_address])
+
+        self.on(first, "servers", "add", "localhost", "--voter")
+
+        self.assertEqual(self.found(first, address)["Role"], "voter")
 
     def test_the_last_server_does_not_take_the_removal_of_others_for_its_own(self):
         last, others = self.three()

@@ -540,6 +540,33 @@ class Envoy(SinkTest):
                           "eds_cluster_config": {"eds_config": {"resource_api_version": "V3", "path_config_source": files}}}]}}
 
 
+class Rendering(SinkTest):
+    def test_a_diff_shows_what_would_change_and_changes_nothing(self):
+        template, into = self.folder / "ports.mustache", self.folder / "ports"
+        template.write_text("{{#services}}{{#instances}}{{endpoint}}\n{{/instances}}{{/services}}")
+        self.start_agent(f"""
+            [[sink]]
+            name = "edge"
+            kind = "template"
+            services = ["web"]
+            template = "{template}"
+            into = "{into}"
+            """)
+        instance, = self.instances(1)
+        self.register(instance)
+        written = f"127.0.0.1:{instance.port}\n"
+        wait_until("the file has the instance", lambda: into.exists() and into.read_text() == written)
+
+        def render(*flags):
+            return subprocess.run([BINARY, "sinks", "render", "edge", *flags, "--http-addr", f"http://127.0.0.1:{self.agent.http_port}"],
+                                  capture_output=True, text=True, timeout=60, check=True).stdout
+
+        self.assertEqual((render(), render("--diff")), (written, ""))
+        old, _, _, *changes = render("--diff", "--with", "web=0").splitlines(keepends=True)
+        self.assertEqual((old, changes), (f"--- {into}\n", [f"-{written}"]))
+        self.assertEqual(into.read_text(), written)
+
+
 class HaproxyMap(SinkTest):
     def test_another_spelling_leaves_the_name_with_its_backend(self):
         first, second = self.instances(2)
