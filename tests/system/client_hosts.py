@@ -154,7 +154,8 @@ class Site:
             host.configure("[checks]\nenable_script_checks = true\n")
         hosts = [self.client, *self.others]
         on_each(hosts, lambda host: host.start())
-        on_each(hosts[:-1], lambda host: host.roster("join", self.core.invite()))
+        tokens = {host.name: self.core.invite() for host in hosts[:-1]}  # One at a time, because the first restarts the agent.
+        on_each(hosts[:-1], lambda host: host.roster("join", tokens[host.name]))
         wait_until("all hosts are members", lambda: len(self.client.members()) == len(hosts), every=0.1)
 
     def lists(self, instance: Instance) -> list[bool]:
