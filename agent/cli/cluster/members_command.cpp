@@ -2,6 +2,7 @@
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/cluster/host_facts.hpp"
 #include "agent/cli/commands.hpp"
+#include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "coord/base/encoding.hpp"
@@ -157,13 +158,22 @@ int revoke(const Console& console, const std::string& http_addr, const std::stri
     return exit_ok;
 }
 
-bool may_be_listed(const ApiClient& api, const std::string& node) {
-    const auto read = read_objects(api.get("/v1/agent/members"),
-                                   [](const JsonReader& member) { return member.text("Name"); });
-    const auto* names = std::get_if<std::vector<std::string>>(&read);
-    return names == nullptr || std::ranges::any_of(*names, [&](const std::string& name) {
-               return ::strcasecmp(name.c_str(), node.c_str()) == 0;
-           });
+// The list is the master's, and follows a moment later. Returns why the node may still be on it, or
+// an empty text once it is gone.
+std::string await_unlisted(const ApiClient& api, const std::string& node) {
+    const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    const auto is_node = [&](const std::string& name) {
+        return ::strcasecmp(name.c_str(), node.c_str()) == 0;
+    };
+    while (std::chrono::steady_clock::now() < give_up) {
+        const auto read = read_objects(api.get("/v1/agent/members"),
+                                       [](const JsonReader& in) { return in.text("Name"); });
+        if (const auto* failure = std::get_if<ApiFailure>(&read))
+            return "the list could not be read afterwards: " + failure->message;
+        if (std::ranges::none_of(std::get<std::vector<std::string>>(read), is_node)) return {};
+        pause_for(std::chrono::milliseconds(200));
+    }
+    return "the list does not show that yet: see 'roster status'";
 }
 
 int forget(const Console& console, const std::string& http_addr, const std::string& node) {
@@ -172,15 +182,9 @@ int forget(const Console& console, const std::string& http_addr, const std::stri
         api.put("/v1/agent/force-leave/" + coord::percent_encode(node), std::string());
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "members forget", *failure);
-    // The list is the master's, and follows a moment later.
-    for (AgentStart patience; may_be_listed(api, node);) {
-        if (patience.has_time()) continue;
-        return complain(console,
-                        "members forget",
-                        {exit_late,
-                         printable(node) + " was forgotten, but the list does not show that yet: "
-                                           "see 'roster status'"});
-    }
+    if (const auto why = await_unlisted(api, node); !why.empty())
+        return complain(
+            console, "members forget", {exit_late, printable(node) + " was forgotten, but " + why});
     console.out << printable(node) << ": no longer on the list\n";
     return exit_ok;
 }

@@ -59,4 +59,31 @@ TEST(MembersCommand, an_agent_that_does_not_know_even_itself_is_told_apart) {
     EXPECT_NE(ran.err.find("roster members: "), std::string::npos) << ran.err;
 }
 
+TEST(MembersCommand, forget_ends_when_the_list_lacks_the_host) {
+    int lists = 0;
+    tests::FakeAgent fake([&](const std::string& line, const auto&) {
+        const bool has_it = line.starts_with("GET") && ++lists == 1;
+        return tests::FakeReply{200, has_it ? members : "[]"};
+    });
+
+    const auto ran =
+        tests::run_command({"members", "forget", "HOST2", "--http-addr", fake.address()});
+
+    EXPECT_EQ(ran.code, agent::cli::exit_ok) << ran.err;
+    EXPECT_EQ(fake.requests().size(), 3U);
+}
+
+TEST(MembersCommand, forget_names_the_cause_if_it_cannot_read_the_list) {
+    tests::FakeAgent fake([](const std::string& line, const auto&) {
+        return line.starts_with("PUT") ? tests::FakeReply{} : tests::FakeReply{500, "no memory"};
+    });
+
+    const auto ran =
+        tests::run_command({"members", "forget", "host2", "--http-addr", fake.address()});
+
+    EXPECT_EQ(ran.code, agent::cli::exit_late);
+    EXPECT_NE(ran.err.find("no memory"), std::string::npos) << ran.err;
+    EXPECT_EQ(ran.out, "");
+}
+
 }  // namespace
