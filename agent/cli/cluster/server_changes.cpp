@@ -245,7 +245,9 @@ std::string await_address(const ChangeOptions& options, std::chrono::steady_cloc
 
 std::string why_not_waiting(const ChangeOptions& options) {
     const auto& name = options.server;
-    if (!find_address(ApiClient(options.http_addr), "Servers", name, {name}).empty())
+    auto hosts = resolve(name);
+    hosts.push_back(name);  // A server may be listed under a host name.
+    if (!find_address(ApiClient(options.http_addr), "Servers", name, hosts).empty())
         return "\"" + name + "\" is a server already";
     return "server \"" + name +
            "\" has not asked to be added: start its agent; 'roster servers' lists the servers that "

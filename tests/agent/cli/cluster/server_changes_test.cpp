@@ -77,6 +77,19 @@ TEST(ServerChanges, a_member_is_not_added_again) {
     EXPECT_NE(ran.err.find("already"), std::string::npos) << ran.err;
 }
 
+TEST(ServerChanges, a_member_is_recognised_by_a_name_of_its_address) {
+    for (const std::string host : {"127.0.0.1", "localhost"}) {
+        const auto list = R"({"Servers":[{"Node":"host1","Address":")" + host + R"(:2888"}]})";
+        FakeAgent fake([&](const auto&, const auto&) { return FakeReply{200, list}; });
+
+        const auto ran = tests::run_command(
+            {"servers", "add", "localhost", "--wait", "0s", "--http-addr", fake.address()});
+
+        EXPECT_EQ(ran.code, agent::cli::exit_not_found);
+        EXPECT_NE(ran.err.find("already"), std::string::npos) << ran.err;
+    }
+}
+
 TEST(ServerChanges, a_change_waits_for_an_election) {
     int asked = 0;
     FakeAgent fake([&](const std::string& line, const auto&) {
