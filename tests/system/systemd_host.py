@@ -18,10 +18,10 @@ from roster import BINARY, COUNTS_LINES, PATIENCE, ROOT, save_counts, wait_until
 # Give these to enter(): a systemd host has the programs and users of the private host around it.
 SYSTEMD = ("systemd", "dbus", "polkitd", "cmake")
 # LeakSanitizer traces its own process. The sandbox of the agent forbids this, and so does the kernel after setuid(2).
-SANITIZERS = ["ASAN_OPTIONS=detect_leaks=0", "TSAN_OPTIONS=halt_on_error=1", "UBSAN_OPTIONS=print_summary=1"]
+TOOL_OPTIONS = ["ASAN_OPTIONS=detect_leaks=0", "TSAN_OPTIONS=halt_on_error=1", "UBSAN_OPTIONS=print_summary=1"]
 # The folder of the build is /run/counts on the host, if the program counts its lines for gcov.
 COUNTS = pathlib.Path(BINARY).resolve().parent if COUNTS_LINES else ""
-SANITIZERS += ["GCOV_ERROR_FILE=/dev/null", "GCOV_PREFIX=/run/counts", f"GCOV_PREFIX_STRIP={len(COUNTS.parts) - 1}"] if COUNTS else []
+TOOL_OPTIONS += ["GCOV_ERROR_FILE=/dev/null", "GCOV_PREFIX=/run/counts", f"GCOV_PREFIX_STRIP={len(COUNTS.parts) - 1}"] if COUNTS else []
 IS_SANITIZED = "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ
 FINDING = re.compile(r"SUMMARY: \w+Sanitizer: ")
 
@@ -46,7 +46,7 @@ class SystemdHost:
         self.pid = wait_until("the host's first process", self.first_process, 60)
         try:
             wait_until("systemd is running", self.is_running, 60)
-            self.run("systemctl", "set-environment", *SANITIZERS)
+            self.run("systemctl", "set-environment", *TOOL_OPTIONS)
         except AssertionError:
             self.close()
             raise
@@ -75,7 +75,7 @@ class SystemdHost:
 
     def entered(self):
         """Runs commands as if the user had logged in there, and not as processes of a container."""
-        return ["env", *SANITIZERS, "nsenter", "-t", str(self.pid), "-m", "-p", "-n", "-i", "-u", "-C", "--wdns=/",
+        return ["env", *TOOL_OPTIONS, "nsenter", "-t", str(self.pid), "-m", "-p", "-n", "-i", "-u", "-C", "--wdns=/",
                 "sh", "-c", 'echo $$ 2>/dev/null >/sys/fs/cgroup/init.scope/cgroup.procs; exec "$@"', "sh"]
 
     def write(self, path, text):

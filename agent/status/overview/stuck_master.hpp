@@ -1,8 +1,8 @@
 #pragma once
 // Takes the master's lock away from an agent whose server stores nothing.
 //
-// An agent writes only through its own server. If that has a full disk, the agent can neither do the
-// master's duties nor resign, and its session lives on. So the agent of the core's leader acts.
+// An agent whose server has a full disk cannot always move to another: see ServerFallback. It can then
+// neither do the master's duties nor resign, and its session lives on. So the leader's agent acts.
 //
 // Fed by:  the leader's list of servers, once a second.
 // Thread:  agent.
