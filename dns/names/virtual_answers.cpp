@@ -55,7 +55,7 @@ void VirtualAnswers::set_interfaces(const agent::net::OwnAddresses& addresses, s
         networks.prefixes.push_back(
             {*address, is_container_bridge(own.interface) ? own.prefix_bits : all_bits});
     }
-    networks_ = std::make_shared<const Networks>(std::move(networks));
+    networks_.store(std::move(networks));
 }
 
 bool VirtualAnswers::claims(Octets key) const {

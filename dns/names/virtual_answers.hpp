@@ -9,9 +9,9 @@
 
 #include "agent/base/net/interfaces.hpp"
 #include "agent/discovery/connections/virtual_names.hpp"
+#include "coord/base/latest.hpp"
 #include "dns/names/answer_table.hpp"
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -49,7 +49,7 @@ private:
 
     const AnswerTable& zone_;
     AnswerTable table_;
-    std::atomic<std::shared_ptr<const Networks>> networks_{std::make_shared<const Networks>()};
+    coord::Latest<Networks> networks_{Networks{}};
 };
 
 }  // namespace dns

@@ -84,7 +84,7 @@ SilenceWatch::SilenceWatch(boost::asio::io_context& io,
       has_hook_(config.is_virtual),
       is_always_on_(config.is_virtual || config.may_close()),
       silence_(rules_),
-      metrics_(std::make_shared<const std::vector<coord::Metric>>(silence_.metrics())),
+      metrics_(silence_.metrics()),
       watching_(io, "silence", {.every = timeouts_read_every}, [this](const auto& run) {
           return watch(run);
       }) {
@@ -120,7 +120,7 @@ void SilenceWatch::set_decides_answers(bool decides) {
     silence_ = Silence(rules_);
     unread_.clear();
     failures_.reset();
-    metrics_ = std::make_shared<const std::vector<coord::Metric>>(silence_.metrics());
+    metrics_.store(silence_.metrics());
     if (subscriber_) subscriber_(std::make_shared<const Unreachable>());
 }
 
@@ -245,7 +245,7 @@ void SilenceWatch::tell_change() {
         .info("unreachable instances changed unreachable={} service={}",
               change->endpoints.size(),
               *change->changed_services.begin());
-    metrics_ = std::make_shared<const std::vector<coord::Metric>>(silence_.metrics());
+    metrics_.store(silence_.metrics());
     if (subscriber_) subscriber_(std::make_shared<const Unreachable>(std::move(*change)));
 }
 

@@ -21,11 +21,11 @@
 #include "agent/discovery/connections/silence.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/executor.hpp"
+#include "coord/base/latest.hpp"
 #include "coord/base/loop.hpp"
 
 #include <boost/asio/io_context.hpp>
 
-#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -92,7 +92,7 @@ private:
     std::optional<std::uint64_t> timeouts_seen_;  // at the last look
     std::string cannot_look_;                     // why; empty if the last attempt has succeeded
     std::string cannot_listen_;
-    std::atomic<std::shared_ptr<const std::vector<coord::Metric>>> metrics_;
+    coord::Latest<std::vector<coord::Metric>> metrics_;
     std::unique_ptr<host::FailedConnects> failures_;  // null while it does not work
     std::unique_ptr<coord::Executor> lister_;
     coord::Loop watching_;

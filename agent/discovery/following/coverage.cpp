@@ -52,7 +52,7 @@ void Coverage::change(const catalog::Publication& publication, bool adds) {
     if (publication.remote_directory) next.remote = publication.remote_directory;
     change_list(next.services, publication.services, adds, [](auto& view) { return view.name; });
     change_list(next.nodes, publication.nodes, adds, [](auto& view) { return view.record.name; });
-    lists_.store(std::make_shared<const Lists>(std::move(next)));
+    lists_.store(std::move(next));
 }
 
 void Coverage::forget_demand() {

@@ -9,6 +9,7 @@
 
 #include "agent/discovery/catalog/name_list.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "coord/base/latest.hpp"
 
 #include <array>
 #include <atomic>
@@ -59,7 +60,7 @@ private:
     Presence mark(std::string_view name) const;
     void change(const catalog::Publication& publication, bool adds);
 
-    std::atomic<std::shared_ptr<const Lists>> lists_{std::make_shared<const Lists>()};
+    coord::Latest<Lists> lists_{Lists{}};
     mutable std::array<std::atomic<bool>, marks> demand_{};
 };
 
