@@ -197,6 +197,21 @@ class CommandLine(unittest.TestCase):
         for words in (["status"], ["expect"], ["sites"], ["kv", "list"], ["kv", "get", "a"], ["queue", "take", "a", "--wait", "0s"]):
             self.assertIn("leave out the path", self.expect(1, *words, "--http-addr", f"127.0.0.1:{self.agent.http_port}/v1").stderr)
 
+    def test_input_that_has_no_end_or_cannot_be_read_is_refused(self):
+        for words in (["kv", "put", "piped", "-"], ["queue", "put", "piped", "-"], ["register", "-"], ["join"], ["sites", "join"]):
+            for path, why in (("/dev/zero", "too large"), ("/", "Is a directory")):
+                stdin = os.open(path, os.O_RDONLY)
+                self.addCleanup(os.close, stdin)
+                self.assertIn(why, self.expect(1, *words, stdin=stdin).stderr)
+        self.expect(4, "kv", "get", "piped")
+
+    def test_the_largest_value_and_every_line_of_the_input_arrive(self):
+        largest = "x" * (512 << 10)
+        self.expect(0, "kv", "put", "largest", "-", input=largest)
+        self.assertEqual(self.expect(0, "kv", "get", "largest").stdout, largest)
+        self.expect(0, "queue", "put", "lines", "-", input="one\n\nthree")
+        self.assertEqual([self.expect(0, "queue", "take", "lines").stdout for _ in range(3)], ["one\n", "\n", "three\n"])
+
     def test_the_address_may_have_quotes_and_a_cr(self):
         address = f"127.0.0.1:{self.agent.http_port}"
         for env in ({"ROSTER_HTTP_ADDR": f'"{address}"\r'}, {"ROSTER_HTTP_ADDR": '""', "ROSTER_HTTP_LISTEN": f"'{address}'\r"}):

@@ -3,12 +3,11 @@
 #include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
 
-#include <iostream>
 #include <unistd.h>
 
 namespace agent::cli {
 
-std::string take_token(const Console& console, const std::string& given, std::string_view group) {
+Input take_token(const Console& console, const std::string& given, std::string_view group) {
     if (!given.empty() && console.shows_progress)
         console.err << "Other users of this host can see a token on the command line. Run 'roster "
                     << group << "join' without it: it asks for the token.\n";
@@ -16,9 +15,7 @@ std::string take_token(const Console& console, const std::string& given, std::st
     if (::isatty(STDIN_FILENO) == 1)
         console.err << "Paste the token that 'roster " << group
                     << "invite' printed on a server: " << std::flush;
-    std::string token;
-    std::getline(std::cin, token);
-    return token;
+    return read_input_line(std::size_t{64} << 10U);
 }
 
 bool AgentStart::is_awaited(const ApiResult& result) {

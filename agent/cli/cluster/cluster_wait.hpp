@@ -5,6 +5,7 @@
 // Thread:  main's.
 
 #include "agent/cli/api_client.hpp"
+#include "agent/cli/standard_input.hpp"
 
 #include <chrono>
 #include <optional>
@@ -21,7 +22,7 @@ inline constexpr const char* new_authority_follows =
 
 // Returns `given`, or else a line of standard input: all users can read the arguments of programs, and
 // any of them could use the token first. `group`: "" for `roster join`, or "sites ".
-std::string take_token(const Console& console, const std::string& given, std::string_view group);
+Input take_token(const Console& console, const std::string& given, std::string_view group);
 
 class AgentStart {
 public:

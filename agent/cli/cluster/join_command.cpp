@@ -44,7 +44,10 @@ bool may_leave(const Console& console, const JoinOptions& options) {
 }
 
 int join_cluster(const Console& console, JoinOptions options) {
-    options.token = take_token(console, options.token, "");
+    const auto token = take_token(console, options.token, "");
+    if (const auto* failure = std::get_if<ApiFailure>(&token))
+        return complain(console, "join", *failure);
+    options.token = std::get<std::string>(token);
     const ApiClient api(options.http_addr);
     const auto known = read_cluster(api.get("/v1/roster/cluster"));
     if (const auto* failure = std::get_if<ApiFailure>(&known))

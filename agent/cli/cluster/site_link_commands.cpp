@@ -98,7 +98,10 @@ int join_site(const Console& console, const SiteLinkOptions& given) {
         options.token = options.exports.back();
         options.exports.pop_back();
     }
-    options.token = take_token(console, options.token, "sites ");
+    const auto token = take_token(console, options.token, "sites ");
+    if (const auto* failure = std::get_if<ApiFailure>(&token))
+        return complain(console, "sites join", *failure);
+    options.token = std::get<std::string>(token);
     const InterruptNotice notice(
         "sites join",
         "the link may still be made\n  look: roster sites\n  end it: roster sites remove SITE");

@@ -10,6 +10,7 @@
 #include "agent/cli/keys/key_spool.hpp"
 #include "agent/cli/programs/kept_key.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cli/standard_input.hpp"
 #include "agent/cli/stored_keys.hpp"
 #include "agent/cli/whole_number.hpp"
 #include "coord/base/encoding.hpp"
@@ -26,7 +27,6 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 #include <iterator>
 #include <limits>
 #include <memory>
@@ -204,7 +204,10 @@ bool may_store_as_text(const Console& console, const std::string& value) {
 int put_key(const Console& console, const KvOptions& given) {
     if (!may_store_as_text(console, given.value)) return exit_usage;
     auto options = given;
-    if (options.value == "-") options.value.assign(std::istreambuf_iterator<char>(std::cin), {});
+    const auto value = given.value == "-" ? read_input(input_value_bytes_max) : given.value;
+    if (const auto* failure = std::get_if<ApiFailure>(&value))
+        return complain(console, "kv", *failure);
+    options.value = std::get<std::string>(value);
     const ApiClient api(options.http_addr);
     const auto found = read_key(options);
     const auto* key = std::get_if<StoredKey>(&found);

@@ -7,6 +7,7 @@
 #include "agent/cli/services/service_flags.hpp"
 #include "agent/cli/services/unit_drop_in.hpp"
 #include "agent/cli/services/unused_ports.hpp"
+#include "agent/cli/standard_input.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/json.hpp>
@@ -14,11 +15,9 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
-#include <iostream>
 #include <memory>
 #include <optional>
 #include <set>
-#include <sstream>
 #include <utility>
 
 namespace agent::cli {
@@ -70,9 +69,10 @@ config::Configured<config::ServicesFile> read_services(const std::string& file,
                                                        std::vector<config::ConfigError>& warnings) {
     if (file != "-") return config::load_services_file(file, config::Scripts::allowed, &warnings);
     const std::string name = "standard input";
-    std::ostringstream text;
-    text << std::cin.rdbuf();
-    const auto decoded = config::to_utf8(text.str());
+    const auto text = read_input(std::size_t{16} << 20U);  // as for a file
+    if (const auto* failure = std::get_if<ApiFailure>(&text))
+        return std::vector<config::ConfigError>{{name, 0, failure->message}};
+    const auto decoded = config::to_utf8(std::get<std::string>(text));
     if (!decoded)
         return std::vector<config::ConfigError>{{name, 0, "is not UTF-8 text: convert it"}};
     return config::parse_services_file(*decoded, name, config::Scripts::allowed, &warnings);

@@ -2,12 +2,12 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cli/programs/core_session.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cli/standard_input.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/recipe/queue.hpp"
 #include "modules/fleet/commands/commands.hpp"
 
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <memory>
 
 namespace agent::cli::fleet {
@@ -34,7 +34,12 @@ int put_into_queue(const Console& console, const QueueOptions& options) {
     };
     if (options.value != "-") return put(options.value);
     int code = exit_ok;
-    for (std::string line; code == exit_ok && std::getline(std::cin, line);) code = put(line);
+    while (code == exit_ok && has_more_input()) {
+        const auto line = read_input_line(input_value_bytes_max);
+        if (const auto* failure = std::get_if<ApiFailure>(&line))
+            return complain(console, "queue", *failure);
+        code = put(std::get<std::string>(line));
+    }
     return code;
 }
 
