@@ -21,9 +21,10 @@
 #if defined(__SANITIZE_THREAD__)
 extern "C" void __tsan_acquire(void* address);
 extern "C" void __tsan_release(void* address);
-// liburcu allocates memory that another thread frees. ThreadSanitizer must not report it.
+// liburcu allocates memory that another thread frees. ThreadSanitizer must not look at these calls:
+// to suppress only the report, it would read the debug information for seconds at each exit.
 extern "C" const char* __tsan_default_suppressions();
-extern "C" const char* __tsan_default_suppressions() { return "race:liburcu-qsbr.so\n"; }
+extern "C" const char* __tsan_default_suppressions() { return "called_from_lib:liburcu-qsbr.so\n"; }
 #else
 static void __tsan_acquire(void*) {}
 static void __tsan_release(void*) {}
