@@ -33,14 +33,18 @@ int put_into_queue(const Console& console, const QueueOptions& options) {
         return failure == nullptr ? exit_ok : complain(console, "queue", *failure);
     };
     if (options.value != "-") return put(options.value);
-    int code = exit_ok;
-    while (code == exit_ok && has_more_input()) {
+    for (std::size_t added = 0; has_more_input(); ++added) {
         const auto line = read_input_line(input_value_bytes_max);
-        if (const auto* failure = std::get_if<ApiFailure>(&line))
-            return complain(console, "queue", *failure);
-        code = put(std::get<std::string>(line));
+        const auto* failure = std::get_if<ApiFailure>(&line);
+        const int code = failure != nullptr ? complain(console, "queue", *failure)
+                                            : put(std::get<std::string>(line));
+        if (code == exit_ok) continue;
+        if (added > 0)
+            console.err << "roster queue: stopped at line " << added + 1
+                        << "; the lines before it are in the queue\n";
+        return code;
     }
-    return code;
+    return exit_ok;
 }
 
 int list_queue(const Console& console, const QueueOptions& options) {
