@@ -67,7 +67,7 @@ target_compile_definitions(house_test PRIVATE HOUSE_ROOT="${PROJECT_SOURCE_DIR}"
 gtest_discover_tests(house_test PROPERTIES LABELS unit)
 
 # Clusters on simulated machines, from seeds; minutes by hand: see its first lines. Repair and shares are among their users.
-# They have one thread, so TSan would spend half an hour on them and could find nothing.
+# They are slow under TSan, which could find nothing in them because they have one thread.
 if(NOT fleet IN_LIST ROSTER_WITHOUT AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
   find_sources(simulation *.cpp coord/simulation)
   add_executable(simulation_test ${simulation})
