@@ -30,7 +30,10 @@ Input read_input_until(int end, std::size_t bytes_max, const char* what) {
 Input read_input(std::size_t bytes_max) { return read_input_until(EOF, bytes_max, "the input"); }
 
 Input read_input_line(std::size_t bytes_max) {
-    return read_input_until('\n', bytes_max, "a line of the input");
+    auto line = read_input_until('\n', bytes_max, "a line of the input");
+    auto* text = std::get_if<std::string>(&line);
+    if (text != nullptr && text->ends_with('\r')) text->pop_back();
+    return line;
 }
 
 bool has_more_input() { return std::cin.rdbuf()->sgetc() != EOF || std::ferror(stdin) != 0; }

@@ -20,7 +20,7 @@ using Input = std::variant<std::string, ApiFailure>;
 
 Input read_input(std::size_t bytes_max);
 
-// Returns the next line, without its end.
+// Returns the next line, without its LF or CRLF.
 Input read_input_line(std::size_t bytes_max);
 
 // Waits until it is known. An error counts as more input, so that the next read reports it.

@@ -209,10 +209,10 @@ class CommandLine(unittest.TestCase):
         largest = "x" * (512 << 10)
         self.expect(0, "kv", "put", "largest", "-", input=largest)
         self.assertEqual(self.expect(0, "kv", "get", "largest").stdout, largest)
-        self.expect(0, "queue", "put", "lines", "-", input="one\n\nthree")
-        self.assertEqual([self.expect(0, "queue", "take", "lines").stdout for _ in range(3)], ["one\n", "\n", "three\n"])
-        self.assertIn("line 2;", self.expect(1, "queue", "put", "lines", "-", input=f"first\n{largest}x\nlast\n").stderr)
-        self.assertEqual([entry["Value"] for entry in self.agent.get("/v1/roster/queue/lines").json()], ["first"])
+        self.expect(0, "queue", "put", "lines", "-", input="one\r\n\nthree")
+        self.assertEqual([entry["Value"] for entry in self.agent.get("/v1/roster/queue/lines").json()], ["one", "", "three"])
+        self.assertIn("line 2;", self.expect(1, "queue", "put", "cut", "-", input=f"first\n{largest}x\nlast\n").stderr)
+        self.assertEqual([entry["Value"] for entry in self.agent.get("/v1/roster/queue/cut").json()], ["first"])
 
     def test_the_address_may_have_quotes_and_a_cr(self):
         address = f"127.0.0.1:{self.agent.http_port}"

@@ -16,7 +16,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t bytes_max = std::size_t{16} << 20U;  // of all files together
 constexpr std::size_t files_max = 1'000;
 
 // Returns the files of roster.d to read, by name; none if the folder does not exist.
@@ -90,9 +89,9 @@ Configured<ConfigText> read_text(const fs::path& file) {
     do {
         in.read(piece.data(), piece.size());
         text.append(piece.data(), static_cast<std::size_t>(in.gcount()));
-    } while (in && text.size() <= bytes_max);
+    } while (in && text.size() <= texts_bytes_max);
     if (in.bad()) return failed(std::string("cannot read: ") + std::strerror(errno));
-    if (text.size() > bytes_max) return failed("is larger than 16 MiB");
+    if (text.size() > texts_bytes_max) return failed("is larger than 16 MiB");
     auto decoded = to_utf8(std::move(text));
     if (!decoded) return failed("is not a text file: save it as UTF-8");
     return ConfigText{file.string(), std::move(*decoded)};
@@ -118,7 +117,7 @@ Configured<std::vector<ConfigText>> read_all_texts(const std::vector<fs::path>& 
         }
         texts.push_back(std::get<ConfigText>(std::move(read)));
         bytes += texts.back().text.size();
-        if (bytes <= bytes_max) continue;
+        if (bytes <= texts_bytes_max) continue;
         errors.push_back({one.string(), 0, "exceeds 16 MiB together with the files before it"});
         break;
     }

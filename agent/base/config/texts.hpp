@@ -8,12 +8,15 @@
 
 #include "agent/base/config/config_error.hpp"
 
+#include <cstddef>
 #include <filesystem>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace agent::config {
+
+inline constexpr std::size_t texts_bytes_max = std::size_t{16} << 20U;  // of all files together
 
 struct ConfigText {
     std::string file;

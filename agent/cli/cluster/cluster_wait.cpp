@@ -15,7 +15,8 @@ Input take_token(const Console& console, const std::string& given, std::string_v
     if (::isatty(STDIN_FILENO) == 1)
         console.err << "Paste the token that 'roster " << group
                     << "invite' printed on a server: " << std::flush;
-    return read_input_line(std::size_t{64} << 10U);
+    constexpr std::size_t token_bytes_max = std::size_t{64} << 10U;
+    return read_input_line(token_bytes_max);
 }
 
 bool AgentStart::is_awaited(const ApiResult& result) {

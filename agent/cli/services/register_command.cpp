@@ -1,3 +1,4 @@
+#include "agent/base/config/texts.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
@@ -65,11 +66,13 @@ Registration registration_of(const CheckDefinition& check) {
             true};
 }
 
+std::string name_of_file(const std::string& file) { return file == "-" ? "standard input" : file; }
+
 config::Configured<config::ServicesFile> read_services(const std::string& file,
                                                        std::vector<config::ConfigError>& warnings) {
     if (file != "-") return config::load_services_file(file, config::Scripts::allowed, &warnings);
-    const std::string name = "standard input";
-    const auto text = read_input(std::size_t{16} << 20U);  // as for a file
+    const auto name = name_of_file(file);
+    const auto text = read_input(config::texts_bytes_max);
     if (const auto* failure = std::get_if<ApiFailure>(&text))
         return std::vector<config::ConfigError>{{name, 0, failure->message}};
     const auto decoded = config::to_utf8(std::get<std::string>(text));
@@ -101,9 +104,9 @@ std::variant<Registrations, ApiFailure> from_file(const std::string& file) {
     read.node_checks = node_checks;
     if (!repairs.empty())
         read.warnings.push_back(
-            {file, 0, "\"repair\" has no effect: put the file into services.d"});
+            {name_of_file(file), 0, "\"repair\" has no effect: put the file into services.d"});
     if (services.empty() && node_checks.empty())
-        return ApiFailure{exit_failed, file + " declares no services or checks"};
+        return ApiFailure{exit_failed, name_of_file(file) + " declares no services or checks"};
     return read;
 }
 

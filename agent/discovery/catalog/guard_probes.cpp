@@ -41,6 +41,7 @@ coord::Task<void> GuardProbes::try_connection(coord::Loop::Run run, Guard::Probe
     if (run.has_ended()) co_return;
     guard_.report(probe, tried.answer == host::PortAnswer::open, std::chrono::steady_clock::now());
     // A change costs the owner time for all held instances, so with many it waits for the next step.
+    // The results of one round together cost the square of their number, so the threshold is low.
     constexpr int few = 50;
     if (guard_.has_changed() && guard_.count() < few) changed_();
 }

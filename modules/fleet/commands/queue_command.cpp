@@ -41,7 +41,7 @@ int put_into_queue(const Console& console, const QueueOptions& options) {
         if (code == exit_ok) continue;
         if (added > 0)
             console.err << "roster queue: stopped at line " << added + 1
-                        << "; the lines before it are in the queue\n";
+                        << "; the lines before it are in the queue, and those after it are not\n";
         return code;
     }
     return exit_ok;

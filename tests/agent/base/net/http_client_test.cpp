@@ -156,6 +156,16 @@ TEST_F(HttpClient, a_request_is_sent_and_its_reply_is_read) {
     EXPECT_NE(requests_[0].find("Content-Length: 4\r\n"), std::string::npos);
 }
 
+TEST_F(HttpClient, a_refusal_is_read_although_the_server_has_not_taken_the_whole_body) {
+    const auto host =
+        serve([](const auto&) { return "HTTP/1.1 413 No\r\nContent-Length: 0\r\n\r\n"; });
+    auto request = get("http://" + host);
+    request.method = "PUT";
+    request.body.resize(std::size_t{32} << 20U);  // more than the sockets can buffer
+
+    EXPECT_EQ(reply(request).status, 413);
+}
+
 TEST_F(HttpClient, credentials_in_the_url_become_a_header) {
     const auto host =
         serve([](const auto&) { return "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"; });
