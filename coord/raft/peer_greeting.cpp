@@ -83,6 +83,7 @@ Task<HelloResult> exchange_hellos(std::shared_ptr<PeerStream> stream,
                                   std::shared_ptr<PeerStream::Tls> tls,
                                   std::string address,
                                   Hello own,
+                                  std::chrono::milliseconds handshake_timeout,
                                   std::string via) {
     const auto place = parse_peer_address(address);
     if (!place) co_return HelloFailure{{}, "invalid address"};
@@ -94,7 +95,9 @@ Task<HelloResult> exchange_hellos(std::shared_ptr<PeerStream> stream,
     auto error = co_await stream->connect(via, place->port, from);
     if (error == errc::timed_out) co_return HelloFailure{{}, "no response"};
     if (error) co_return HelloFailure{{}, error.message()};
+    stream->set_deadline(handshake_timeout);
     if (tls) error = co_await stream->handshake_with(tls, place->host);
+    if (error == errc::timed_out) co_return failure_of(error);
     if (error) co_return failure(PeerRefusal::certificate, "TLS: " + error.message());
     std::string out;
     encode_hello(own, out);

@@ -456,7 +456,8 @@ PeerLinks::Parts::call(std::string where, PeerPurpose purpose, std::chrono::mill
     const auto tls = dialling_tls ? dialling_tls->current() : nullptr;
     Call first;
     first.stream = track(std::make_shared<PeerStream>(io, user_timeout()), timeout);
-    first.result = co_await exchange_hellos(first.stream, tls, where, hello(purpose));
+    first.result = co_await exchange_hellos(
+        first.stream, tls, where, hello(purpose), options.handshake_timeout);
     const auto member = register_->member_at(where);
     // If the member has connected meanwhile, a second request for a link would end that link.
     const bool is_needed = purpose == PeerPurpose::fetch || link_to(member) == nullptr;
@@ -466,8 +467,8 @@ PeerLinks::Parts::call(std::string where, PeerPurpose purpose, std::chrono::mill
     first.stream->close();
     Call second;
     second.stream = track(std::make_shared<PeerStream>(io, user_timeout()), timeout);
-    second.result =
-        co_await exchange_hellos(second.stream, tls, where, hello(purpose), sources_.at(member));
+    second.result = co_await exchange_hellos(
+        second.stream, tls, where, hello(purpose), options.handshake_timeout, sources_.at(member));
     const auto* const from = std::get_if<Hello>(&second.result);
     if (from != nullptr && from->id == member) co_return second;
     second.stream->close();

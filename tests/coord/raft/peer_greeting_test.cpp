@@ -60,7 +60,7 @@ TEST(PeerGreeting, an_invalid_address_is_not_dialled) {
     const auto stream = std::make_shared<PeerStream>(io, std::chrono::seconds(1));
 
     const auto result =
-        run_task(io, exchange_hellos(stream, nullptr, "nowhere", sample_hello("a:1")));
+        run_task(io, exchange_hellos(stream, nullptr, "nowhere", sample_hello("a:1"), {}));
 
     EXPECT_TRUE(std::holds_alternative<HelloFailure>(result));
     EXPECT_FALSE(stream->is_open());

@@ -57,6 +57,23 @@ TEST_F(PeerLinksTls, members_with_certificates_for_their_addresses_are_linked) {
     EXPECT_EQ(b.app_messages[0].second, large);
 }
 
+TEST_F(PeerLinksTls, a_peer_that_accepts_but_is_silent_is_late_after_the_handshake_timeout) {
+    const tests::Authority authority;
+    auto options = options_with(authority, authority, "IP:127.0.0.1");
+    options.connect_timeout = std::chrono::hours(1);
+    options.handshake_timeout = std::chrono::milliseconds(50);
+    Peer a(io, 1, options);
+    const boost::asio::ip::tcp::acceptor silent(io, {boost::asio::ip::address_v4::loopback(), 0});
+    auto other = a.member();
+    other.id = MemberId{2};
+    other.address = "127.0.0.1:" + std::to_string(silent.local_endpoint().port());
+
+    a.join({ClusterId{77}, {a.member(), other}});
+
+    await([&] { return a.metric("refused_total", "late") > 0; });
+    EXPECT_EQ(a.metric("refused_total", "certificate"), 0);
+}
+
 TEST_F(PeerLinksTls, a_missing_certificate_or_one_for_another_host_is_refused) {
     const tests::Authority authority;
     const tests::Authority other("Another Authority");
