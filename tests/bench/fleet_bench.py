@@ -76,7 +76,9 @@ class Fleet:
         switch = machines.Switch(VOTERS + max(3, math.ceil(size / AGENTS_PER_STANDBY)) + 1)
         cleanup.callback(switch.remove)
         # The simulated hosts come first: real ones have processors of their own, and do not keep a server waiting.
-        *self.servers, self.judge = hosts = [Host(machine, directory, ("nice", "-n", "10")) for machine in switch.machines]
+        # A smoke test runs beside other tests, which would starve agents with a low priority.
+        prefix = () if arguments.smoke else ("nice", "-n", "10")
+        *self.servers, self.judge = hosts = [Host(machine, directory, prefix) for machine in switch.machines]
         self.voters, self.standbys = self.servers[:VOTERS], self.servers[VOTERS:]
         for host in hosts:
             cleanup.callback(host.kill)
