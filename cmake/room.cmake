@@ -36,9 +36,7 @@ if(ROSTER_FASTEST)
   endforeach()
 endif()
 if(ROSTER_FUZZ)  # All rooms are instrumented for coverage. Only fuzz targets link libFuzzer and its main().
-  # Clang 14 cannot assemble coroutines with -fsanitize=function.
-  set(fuzz_sanitizers -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize=function
-    -fno-sanitize-recover=all)
+  set(fuzz_sanitizers -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
   target_compile_options(house_flags INTERFACE ${fuzz_sanitizers})
   target_link_options(house_flags INTERFACE ${fuzz_sanitizers})
 endif()

@@ -6,7 +6,7 @@ if(NOT ROSTER_FUZZ)
   add_library(run_corpus OBJECT run_corpus.cpp)
   target_link_libraries(run_corpus PRIVATE house_flags)
 elseif(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  message(FATAL_ERROR "ROSTER_FUZZ needs clang: configure with CC=clang CXX=clang++")
+  message(FATAL_ERROR "ROSTER_FUZZ needs clang: use the preset `fuzz`")
 endif()
 
 function(fuzz_target corpus)
