@@ -82,13 +82,13 @@ Task<HelloResult> await_hello(std::shared_ptr<PeerStream> stream,
 Task<HelloResult> exchange_hellos(std::shared_ptr<PeerStream> stream,
                                   std::shared_ptr<PeerStream::Tls> tls,
                                   std::string address,
-                                  Hello own,
+                                  std::function<Hello()> make_hello,
                                   std::chrono::milliseconds handshake_timeout,
                                   std::string via) {
     const auto place = parse_peer_address(address);
     if (!place) co_return HelloFailure{{}, "invalid address"};
     // Without certificates, the other side identifies this member by its source address.
-    const auto self = parse_peer_address(own.address);
+    const auto self = parse_peer_address(make_hello().address);
     std::string from;
     if (!tls && self) from = self->host;
     if (via.empty()) via = place->host;
@@ -100,7 +100,7 @@ Task<HelloResult> exchange_hellos(std::shared_ptr<PeerStream> stream,
     if (error == errc::timed_out) co_return failure_of(error);
     if (error) co_return failure(PeerRefusal::certificate, "TLS: " + error.message());
     std::string out;
-    encode_hello(own, out);
+    encode_hello(make_hello(), out);
     error = co_await stream->write(out);
     if (error) co_return failure_of(error);
     co_return co_await read_hello(stream);

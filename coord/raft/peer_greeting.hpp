@@ -11,6 +11,7 @@
 #include "coord/raft/peer_stream.hpp"
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,13 +32,13 @@ using HelloResult = std::variant<Hello, HelloFailure>;
 Task<HelloResult> await_hello(std::shared_ptr<PeerStream> stream,
                               std::shared_ptr<PeerStream::Tls> tls);
 // On the dialling side: connects to `address`, sends the first Hello and waits for the peer's.
-// The stream's deadline is for connecting. A peer that accepts the connection may be busy or far away,
-// so it then gets `handshake_timeout`.
+// The stream's deadline is for connecting. A peer that accepts the connection may be busy or far
+// away, so it then gets `handshake_timeout`. The Hello is made anew just before it is sent.
 // With `via`, it connects to that IP address instead, and still expects the host of `address`.
 Task<HelloResult> exchange_hellos(std::shared_ptr<PeerStream> stream,
                                   std::shared_ptr<PeerStream::Tls> tls,
                                   std::string address,
-                                  Hello own,
+                                  std::function<Hello()> make_hello,
                                   std::chrono::milliseconds handshake_timeout,
                                   std::string via = {});
 

@@ -454,12 +454,16 @@ Task<void> PeerLinks::Parts::serve_snapshot(StreamPtr stream) {
 Task<PeerLinks::Parts::Call>
 PeerLinks::Parts::call(std::string where, PeerPurpose purpose, std::chrono::milliseconds timeout) {
     const auto tls = dialling_tls ? dialling_tls->current() : nullptr;
+    // If the member has connected meanwhile, a further request for a link would end that link.
+    const auto make_hello = [&] {
+        const bool is_late = purpose == PeerPurpose::link && !expects_link(where);
+        return hello(is_late ? PeerPurpose::ask : purpose);
+    };
     Call first;
     first.stream = track(std::make_shared<PeerStream>(io, user_timeout()), timeout);
-    first.result = co_await exchange_hellos(
-        first.stream, tls, where, hello(purpose), options.handshake_timeout);
+    first.result =
+        co_await exchange_hellos(first.stream, tls, where, make_hello, options.handshake_timeout);
     const auto member = register_->member_at(where);
-    // If the member has connected meanwhile, a second request for a link would end that link.
     const bool is_needed = purpose == PeerPurpose::fetch || link_to(member) == nullptr;
     if (stopped_ || !is_needed || std::holds_alternative<Hello>(first.result) ||
         !sources_.contains(member) || where.starts_with(sources_.at(member) + ":"))
@@ -468,7 +472,7 @@ PeerLinks::Parts::call(std::string where, PeerPurpose purpose, std::chrono::mill
     Call second;
     second.stream = track(std::make_shared<PeerStream>(io, user_timeout()), timeout);
     second.result = co_await exchange_hellos(
-        second.stream, tls, where, hello(purpose), options.handshake_timeout, sources_.at(member));
+        second.stream, tls, where, make_hello, options.handshake_timeout, sources_.at(member));
     const auto* const from = std::get_if<Hello>(&second.result);
     if (from != nullptr && from->id == member) co_return second;
     second.stream->close();

@@ -55,12 +55,28 @@ TEST(PeerGreeting, the_reason_for_a_refusal_is_made_printable) {
     EXPECT_THAT(std::get<HelloFailure>(result).why, HasSubstr("no\\nreason"));
 }
 
+TEST(PeerGreeting, the_hello_that_is_sent_was_made_after_connecting) {
+    namespace ip = boost::asio::ip;
+    boost::asio::io_context io;
+    ip::tcp::acceptor acceptor(io, {ip::address_v4::loopback(), 0});
+    const auto address = "127.0.0.1:" + std::to_string(acceptor.local_endpoint().port());
+    const auto stream = std::make_shared<PeerStream>(io, test_patience);
+    const auto make_hello = [&] {
+        return sample_hello(stream->is_open() ? "127.0.0.1:2" : "127.0.0.1:1");
+    };
+
+    run_task(io, exchange_hellos(stream, nullptr, address, make_hello, std::chrono::seconds(0)));
+
+    const auto accepted = std::make_shared<PeerStream>(acceptor.accept(), test_patience);
+    EXPECT_EQ(std::get<Hello>(run_task(io, await_hello(accepted, nullptr))).address, "127.0.0.1:2");
+}
+
 TEST(PeerGreeting, an_invalid_address_is_not_dialled) {
     boost::asio::io_context io;
     const auto stream = std::make_shared<PeerStream>(io, std::chrono::seconds(1));
+    const auto make_hello = [] { return sample_hello("a:1"); };
 
-    const auto result =
-        run_task(io, exchange_hellos(stream, nullptr, "nowhere", sample_hello("a:1"), {}));
+    const auto result = run_task(io, exchange_hellos(stream, nullptr, "nowhere", make_hello, {}));
 
     EXPECT_TRUE(std::holds_alternative<HelloFailure>(result));
     EXPECT_FALSE(stream->is_open());
