@@ -14,6 +14,7 @@ namespace {
 Input read_input_until(int end, std::size_t bytes_max, const char* what) {
     std::string text;
     for (int c = 0; (c = std::cin.rdbuf()->sbumpc()) != end && c != EOF;) {
+        if (c == '\r' && end == '\n' && std::cin.rdbuf()->sgetc() == end) continue;
         if (text.size() == bytes_max)
             return ApiFailure{
                 exit_failed,
@@ -30,10 +31,7 @@ Input read_input_until(int end, std::size_t bytes_max, const char* what) {
 Input read_input(std::size_t bytes_max) { return read_input_until(EOF, bytes_max, "the input"); }
 
 Input read_input_line(std::size_t bytes_max) {
-    auto line = read_input_until('\n', bytes_max, "a line of the input");
-    auto* text = std::get_if<std::string>(&line);
-    if (text != nullptr && text->ends_with('\r')) text->pop_back();
-    return line;
+    return read_input_until('\n', bytes_max, "a line of the input");
 }
 
 bool has_more_input() { return std::cin.rdbuf()->sgetc() != EOF || std::ferror(stdin) != 0; }

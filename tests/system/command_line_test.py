@@ -211,6 +211,7 @@ class CommandLine(unittest.TestCase):
         self.assertEqual(self.expect(0, "kv", "get", "largest").stdout, largest)
         self.expect(0, "queue", "put", "lines", "-", input="one\r\n\nthree")
         self.assertEqual([entry["Value"] for entry in self.agent.get("/v1/roster/queue/lines").json()], ["one", "", "three"])
+        self.expect(0, "queue", "put", "longest", "-", input=f"{largest}\r\n")
         self.assertIn("line 2;", self.expect(1, "queue", "put", "cut", "-", input=f"first\n{largest}x\nlast\n").stderr)
         self.assertEqual([entry["Value"] for entry in self.agent.get("/v1/roster/queue/cut").json()], ["first"])
 
