@@ -7,6 +7,7 @@
 #include <boost/asio/ip/udp.hpp>
 
 #include <algorithm>
+#include <ranges>
 #include <sstream>
 #include <sys/stat.h>
 
@@ -99,9 +100,7 @@ std::string format_settings(const AgentSettings& settings, std::string_view pres
     auto text = present.find(file_mark) != std::string_view::npos ? std::string(present) : head;
     const auto keys_at =
         text.starts_with(head) ? head.size() : text.find(file_mark) + file_mark.size();
-    // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile std::views::reverse
-    for (auto setting = settings.rbegin(); setting != settings.rend(); ++setting) {
-        const auto& [key, list] = *setting;
+    for (const auto& [key, list] : std::views::reverse(settings)) {
         const auto table = parse_settings(text);
         if (const auto* value = table.at_path(key).node()) {
             const auto begin = offset_of(text, value->source().begin);
