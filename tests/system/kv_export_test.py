@@ -11,7 +11,7 @@ import unittest
 
 import cases
 from real_consul import Consul
-from roster import BINARY, PATIENCE, Agent
+from roster import BINARY, IS_SANITIZED, PATIENCE, Agent
 
 
 def entry(key: str, value: bytes = b"", flags: int = 0) -> dict[str, object]:
@@ -148,7 +148,7 @@ class KvExport(unittest.TestCase):
         peaks = [peak_kib("import", f"{self.folder}/keys.json"), peak_kib("export")]
 
         self.assertEqual(json.loads((self.folder / "out").read_text()), keys)
-        if "ASAN_OPTIONS" not in os.environ and "TSAN_OPTIONS" not in os.environ:
+        if not IS_SANITIZED:
             self.assertLess(max(peaks), 64 * 1024)
 
 

@@ -17,7 +17,7 @@ import typing
 
 import kubernetes_api
 from replay_fleets import HERE, SESSION, Client, Fleet, ask
-from roster import Agent, pause, wait_until
+from roster import IS_SANITIZED, Agent, pause, wait_until
 
 TTL_CHECK = {"Check": {"TTL": "1h", "Status": "passing"}}
 LOST_AFTER = 3 * SESSION  # seconds, by which both products have given a silent host up
@@ -48,7 +48,9 @@ def comes_true(condition, seconds):
 def time_to_leave(fleet, owner, port, path):
     """Takes an instance out, and returns how long the last host has still answered with it."""
     began = time.monotonic()
-    owner.put(path)
+    reply = owner.request("PUT", path)
+    # A sanitizer can slow the core down so much that the agent stops waiting for it. The instance must leave all the same.
+    assert reply.status == 200 or (IS_SANITIZED and b"Not published yet" in reply.body), f"PUT {path}: {reply.status} {reply.body!r}"
     fleet.await_answers(lambda ports: ports and port not in ports, seconds=60)
     return time.monotonic() - began
 
@@ -218,7 +220,7 @@ def oversized_data(kind):
         growth, refused = other.megabytes() - before, sum(status >= 400 for status in refusals)
         is_whole, text = client.saw(1)
         seen = f"{refused} of 3 bad writes refused; 60 MB and 64,000 keys grew another agent by {growth:.0f} MB; {text}"
-        return is_whole and refused == 3 and growth < 10, seen
+        return is_whole and refused == 3 and (growth < 10 or IS_SANITIZED), seen  # A sanitizer takes memory of its own.
 
 
 def expire_certificates(fleet, set_ahead):

@@ -30,6 +30,7 @@ BINARY = os.environ.get("ROSTER_BINARY", "build/release/roster")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # How many times as long a test waits as it needs to on an idle machine: more under a sanitizer. Only a test that fails waits so long.
 PATIENCE = float(os.environ.get("TEST_PATIENCE", "4"))
+IS_SANITIZED = "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ
 # The session timeout of an agent whose session must expire in a test. Its client reconnects after two thirds of it without a response.
 SHORT_SESSION = "4s"
 DIG = ("dig", "+tries=1", f"+time={round(2 * PATIENCE)}")

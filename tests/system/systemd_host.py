@@ -13,7 +13,7 @@ import unittest
 
 import needs
 from readings import ask
-from roster import BINARY, COUNTS_LINES, PATIENCE, ROOT, save_counts, wait_until
+from roster import BINARY, COUNTS_LINES, IS_SANITIZED, PATIENCE, ROOT, save_counts, wait_until
 
 # Give these to enter(): a systemd host has the programs and users of the private host around it.
 SYSTEMD = ("systemd", "dbus", "polkitd", "cmake")
@@ -22,7 +22,6 @@ TOOL_OPTIONS = ["ASAN_OPTIONS=detect_leaks=0", "TSAN_OPTIONS=halt_on_error=1", "
 # The folder of the build is /run/counts on the host, if the program counts its lines for gcov.
 COUNTS = pathlib.Path(BINARY).resolve().parent if COUNTS_LINES else ""
 TOOL_OPTIONS += ["GCOV_ERROR_FILE=/dev/null", "GCOV_PREFIX=/run/counts", f"GCOV_PREFIX_STRIP={len(COUNTS.parts) - 1}"] if COUNTS else []
-IS_SANITIZED = "ASAN_OPTIONS" in os.environ or "TSAN_OPTIONS" in os.environ
 FINDING = re.compile(r"SUMMARY: \w+Sanitizer: ")
 
 
