@@ -197,6 +197,20 @@ class Mended(unittest.TestCase):
             self.assert_holds(make(("script", 1, 45, FULL), sites=((3, 3),), features=["invited"]), "problem disk_full")
         self.assertEqual(answers, [False])
 
+    def test_a_host_drains_its_instance_while_the_disks_of_the_core_are_full(self):
+        async def script(turn):
+            instance = find_instances(turn, "web")[-1]
+            instance.change(is_drained=None)
+            seen["exit code"] = (await instance.host.roster("drain", instance.id)).code
+            seen["answered on its host"] = instance.host.address in await read_addresses(instance.host, "web.service")
+            await asyncio.sleep(50)
+            seen["answered elsewhere later"] = instance.host.address in await read_addresses(turn.site.servers[0], "web.service")
+
+        seen = {}
+        with mock.patch.dict(KINDS, script=script), mock.patch("faults.members", lambda turn: turn.site.servers):
+            self.assert_holds(make(("disk_full", 1, 40, FULL), ("script", 11, 1, 0)), "problem disk_full")
+        self.assertEqual(seen, {"exit code": commands.LATE, "answered on its host": False, "answered elsewhere later": False})
+
     def test_a_floor_keeps_failing_instances_but_no_ended_ones(self):
         async def script(turn):
             with turn.world.fault("returned", {"web"}):

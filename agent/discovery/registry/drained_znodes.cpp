@@ -88,7 +88,7 @@ bool is_conflict(const coord::Error& error) {
 
 Rejection refuse_drain(const std::string& why) {
     return {Rejection::Kind::unavailable,
-            "the coordination core did not accept the change: " + why + "; try again"};
+            "the coordination core did not accept the change: " + why};
 }
 
 coord::Task<Verdict> change_drains(coord::Client& client,

@@ -1,5 +1,5 @@
 // Tested by: tests/system/drain_test.py
-// Changes the drains of this host: through the ensemble, or here first while that is away.
+// Changes the drains of this host: through the ensemble, or here first while that takes no writes.
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/drains.hpp"
@@ -18,10 +18,11 @@
 namespace agent::registry {
 namespace {
 
-Rejection report_unpublished(const std::string& what) {
+Rejection report_unpublished(const std::string& what, const Verdict& refused = {}) {
     return {Rejection::Kind::unpublished,
-            what + " is in force on this host, but other hosts do not know of it. The agent will "
-                   "publish it when the core is back"};
+            what + " is in force on this host, but other hosts do not know of it. The agent " +
+                (refused ? "keeps trying, because " + refused->message
+                         : "will publish it when the core is back")};
 }
 
 }  // namespace
@@ -33,14 +34,17 @@ coord::Task<Verdict> Registrar::State::drain_here(std::string id, std::optional<
     const auto what = std::string(drain ? "the drain of " : "the end of the drain of ") +
                       (id.empty() ? "the host" : "service \"" + id + "\"");
     bool is_written = false;
+    Verdict refused;
     if (has_core() && client.claim().is_held() && !drains.pending()) {
         const DrainTarget target{options.node.name, id};
-        auto refused = co_await drains.set(target, drain);
-        if (refused && has_core()) co_return co_await commit(std::move(refused), "", what);
+        refused = co_await drains.set(target, drain);
+        // While the core refuses writes, instances can leave this host's answers, but cannot enter.
+        const bool can_wait = drain && refused && refused->kind == Rejection::Kind::unavailable;
+        if (refused && has_core() && !can_wait) co_return co_await commit(refused, "", what);
         is_written = !refused;
     }
     if (!is_written) {
-        if (auto refused = drain_without_core(id, std::move(drain))) co_return refused;
+        if (auto too_many = drain_without_core(id, std::move(drain))) co_return too_many;
         const auto kept = co_await earlier.durable();
         if (!kept)
             co_return Rejection{Rejection::Kind::unavailable,
@@ -48,7 +52,7 @@ coord::Task<Verdict> Registrar::State::drain_here(std::string id, std::optional<
                                     " is in force on this host, but is not stored for a restart: " +
                                     kept.error().message()};
         is_written = co_await drains.await_amended(options.patience);
-        if (!is_written) co_return report_unpublished(what);
+        if (!is_written) co_return report_unpublished(what, refused);
     }
     const auto path = id.empty() ? registrations.own_path() : path_of_service(id);
     if (path.empty()) co_return Verdict{};
