@@ -74,7 +74,7 @@ class Client:
                 has_moved = instance and peer and instance.host.address != peer[0]
                 if error == RESET and not has_moved and not truth.may_be_reset(instance, host, self.opened):
                     world.compare(f"the connection of {host.name} to {self.service} at {peer[0]}", "it was closed", "it works")
-            elif not error and peer in world.by_address:
+            elif not error and peer in world.by_address and self.way != "kept" and self.opened >= world.by_address[peer].changed:
                 world.by_address[peer].served[host] = world.now
             if self.way != "connection" or (self.connection and self.connection.error) or (not error and world.now > self.opened + self.lifetime):
                 self.hang_up()
@@ -107,9 +107,12 @@ class Client:
         world = self.host.world
         if world.now >= self.expires:
             kind = "virtual" if self.way in ("virtual", "connection") else "service"
+            before = self.addresses
             self.addresses, ttl = await look_up(self.host, f"{'primary.' * self.wants_primary}{self.service}.{kind}")
             for instance in world.instances if self.wants_primary and kind == "service" else []:
-                knows_role = instance.host is self.host or truth.has_core(self.host)  # Otherwise it has only found the instance silent.
+                # A host that has not recovered yet may only have found the instance silent, or may not have seen the role begin.
+                was_taken_out = truth.has_core(self.host) and instance.host.address in before and truth.reaches(self.host, instance.host, instance.port)
+                knows_role = instance.host is self.host or truth.is_settled(self.host) or was_taken_out
                 if instance.service == self.service and instance.host.address not in self.addresses and knows_role:
                     instance.left_out[self.host] = world.now
             self.expires = world.now + (ttl - 0.1 if self.way == "dns" or not self.addresses else math.inf)

@@ -163,12 +163,15 @@ async def compare_answers(host: Host) -> None:
     await asyncio.gather(*(compare_answer(host, service) for service in services), *(compare_link(host, other) for other in host.site.links))
 
 
+def list_voters(overview: dict) -> list[str]:
+    return sorted(server["Node"] for server in overview["Core"]["Servers"] if server["Role"] == "voter")
+
+
 async def compare_voters(site: Site) -> None:
     """Three or five servers that work and reach each other all vote."""
     world, overview = site.servers[0].world, await site.servers[0].read("/v1/roster/overview")
     if overview and all(map(truth.is_settled, site.servers)) and "servers apart" not in world.facts() and not site.has_stand_by:
-        voters = sorted(server["Node"] for server in overview["Core"]["Servers"] if server["Role"] == "voter")
-        world.compare(f"the voters of {site.name}", voters, [server.name for server in site.servers])
+        world.compare(f"the voters of {site.name}", list_voters(overview), [server.name for server in site.servers])
 
 
 def compare_exports(consul: Consul) -> None:

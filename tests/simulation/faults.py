@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import itertools
 import re
 import shutil
 import signal
@@ -11,7 +10,8 @@ from typing import Any
 
 import fleet
 import truth
-from comparisons import compare_problem
+from comparisons import compare_problem, list_voters
+from known import ONLY_INSTANCE_UNLISTED
 from outage_judge import ANY, Write
 from outside import Consul, Source
 from simulator import Result
@@ -19,6 +19,7 @@ from steps import Impossible, Turn, step
 from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
 
 CLONE_TIME = 6  # seconds until all hosts report a clone
+RELOAD_TIME = 2.5  # An agent may take a shorter failure for a reload, or miss it between two checks.
 
 
 def list_site_names(world: World) -> set[str]:
@@ -111,11 +112,14 @@ async def program_on_loopback(turn: Turn) -> None:
 async def program_flaps(turn: Turn) -> None:
     async def flap() -> None:
         state = turn.choose(("ended", "failing"))
-        for failures in itertools.count():
+        counted: list[float] = []  # the times of the failures that the running agent must have counted
+        while True:
             instance.change(state=state)
+            lasts = turn.chance.uniform(1, 4)
+            counted = [at for at in counted if at > instance.host.changed] + [turn.world.now] * (lasts > RELOAD_TIME)
             # Until the third failure, nothing shows that they are one fault.
-            with turn.world.fault("returned", list_reported(instance)) if failures < 2 else contextlib.nullcontext():
-                await asyncio.sleep(turn.chance.uniform(1, 4))
+            with turn.world.fault("returned", list_reported(instance)) if len(counted) < 3 else contextlib.nullcontext():
+                await asyncio.sleep(lasts)
             instance.change(state="serving")
             await asyncio.sleep(turn.chance.uniform(2, 6))
 
@@ -311,6 +315,14 @@ async def remove_server(host: Host) -> Result:
     return result
 
 
+async def wait_for_vote(host: Host) -> None:
+    """A new server has none until it has caught up, so the core cannot count on it yet."""
+    host.site.has_stand_by = True
+    while not (overview := await host.read("/v1/roster/overview")) or host.name not in list_voters(overview):
+        await asyncio.sleep(0.5)
+    host.site.has_stand_by = False
+
+
 @step()
 async def disk_lost(turn: Turn) -> None:
     """The host comes back empty, and is treated as the manual says."""
@@ -331,6 +343,8 @@ async def disk_lost(turn: Turn) -> None:
         elif host not in site.servers:
             await fleet.remove(lambda: fleet.find_console(site).roster("members", "revoke", host.name))
         await fleet.join(host)
+        if host in site.servers:
+            await wait_for_vote(host)
         for instance in host.instances:
             if instance.check == "tcp" and not instance.source and instance.is_registered:
                 await fleet.persist(lambda: fleet.register(instance))
@@ -518,8 +532,10 @@ async def change_source(turn: Turn, state: str, kind: type = Source) -> None:
     source = turn.choose([source for site in world.sites for source in site.sources if not source.state and isinstance(source, kind)])
     with world.fault("source", source.names | {host.node for host in source.followers}):
         turn.tell(f"{source.name} is {state}")
+        world.note(ONLY_INSTANCE_UNLISTED, source.host, state == "empty" and sum(each.state != "ended" for each in source.instances) == 1)
         source.set_state(state)
         await turn.hold()
+        world.note(ONLY_INSTANCE_UNLISTED, source.host, False)
         source.set_state("")
         for instance in source.instances:
             instance.changed = world.now

@@ -2,7 +2,9 @@
 
 from typing import NamedTuple
 
-from outage_judge import Violation
+from outage_judge import GREEN_OUTAGE, LONG_OUTAGE, NO_ALERT, UNTRUE, Violation
+
+ONLY_INSTANCE_UNLISTED = "a source no longer lists its only instance"
 
 
 class Known(NamedTuple):
@@ -11,7 +13,10 @@ class Known(NamedTuple):
     facts: set[str]  # A violation must have all of them.
 
 
-KNOWN: list[Known] = []
+KNOWN = [
+    Known("If a source suddenly lists nothing, its only instance is not held: see the known exceptions in docs/guarantees.md",
+          {LONG_OUTAGE, GREEN_OUTAGE, NO_ALERT, UNTRUE}, {ONLY_INSTANCE_UNLISTED, "has source", "no target"}),
+]
 
 
 def find_known(violation: Violation) -> str:

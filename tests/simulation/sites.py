@@ -151,8 +151,9 @@ async def hold_site_drain(turn: Turn) -> None:
                 stack.enter_context(turn.take([instance])).change(state="ended")
             turn.world.note("stopped in a drained site", site, bool(instances))
             await turn.hold()
-            for instance in instances:
-                instance.change(state="serving")
+            with turn.world.fault("returned", {instance.service for instance in instances}):  # The drain may end before their checks pass.
+                for instance in instances:
+                    instance.change(state="serving")
             turn.world.note("stopped in a drained site", site, False)
     site.is_drained, site.is_drained_safely = None, False
     await fleet.persist(lambda: order(turn, fleet.find_console(site), "undrain", "--site"))
