@@ -164,7 +164,7 @@ coord::Task<coord::Fallible> EngineWatch::follow(std::shared_ptr<Events> events)
         if (reads_all && !is_first && events->end) break;
         if (reads_all) all_due = began + read_all_every;
         if (is_podman_) listed_stamp_ = database_stamp(podman_root_);
-        if (auto listed = co_await list(reads_all); listed.failed()) co_return listed;
+        if (auto listed = co_await list(events, reads_all); listed.failed()) co_return listed;
         // The time that a list has taken says little: it may have waited for a container's lock.
         rests_until_ = Clock::now() +
                        std::max(podman_rest_min, podman_rest_per_container * std::ssize(known_));
@@ -240,7 +240,7 @@ coord::Fallible EngineWatch::take_event(std::string_view line) {
     return {};
 }
 
-coord::Task<coord::Fallible> EngineWatch::list(bool reads_all) {
+coord::Task<coord::Fallible> EngineWatch::list(std::shared_ptr<Events> events, bool reads_all) {
     auto request = request_for(version_ + "/containers/json?all=1");
     request.body_bytes_max = list_bytes_max;
     const auto began_ms = clock_ms_();
@@ -254,10 +254,12 @@ coord::Task<coord::Fallible> EngineWatch::list(bool reads_all) {
         return one.second.declares_nothing && !listed.value->contains(one.first);
     });
     // No event has told of their end. The reader gets a whole list, and decides whether to believe it.
+    const bool may_lack_events = reads_all || events->end.has_value();
     const auto is_missing = [&](const auto& one) {
         const auto& last = one.second.container;
-        return reads_all && last && last->status == "running" && last->started_ms < began_ms &&
-               one.second.died_ms <= last->started_ms && !listed.value->contains(one.first);
+        return may_lack_events && last && last->status == "running" &&
+               last->started_ms < began_ms && one.second.died_ms <= last->started_ms &&
+               !listed.value->contains(one.first);
     };
     if (std::ranges::count_if(known_, is_missing) > 1) {
         std::erase_if(known_, is_missing);

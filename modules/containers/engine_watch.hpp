@@ -70,7 +70,7 @@ private:
     coord::Task<void> watch_database(std::shared_ptr<EngineWatch> self,
                                      std::shared_ptr<Events> events);
     coord::Fallible take_event(std::string_view line);
-    coord::Task<coord::Fallible> list(bool reads_all);
+    coord::Task<coord::Fallible> list(std::shared_ptr<Events> events, bool reads_all);
     void finish_round(const Events& events);
     void read_soon(const std::string& id);
     coord::Task<void> read_waiting(std::shared_ptr<EngineWatch> self);
