@@ -240,20 +240,37 @@ struct Waits {
     bool is_unpublished = false;  // by the agent of its host
 };
 
-Waits find_waits(const Api& api, const DrainTarget& target) {
+bool gets_clients(const agent::catalog::InstanceView& instance) {
+    return !instance.maintenance && !instance.draining &&
+           instance.health != agent::Health::critical;
+}
+
+// On the agent thread. Whether the target is on this host, and still gets clients by the core's data.
+// While the core refuses writes, HTTP's catalog cannot tell: it has this host's own corrections.
+bool has_unwritten_drain(const Stores& stores, const DrainTarget& target) {
+    if (target.node != stores.registrar.node().name || stores.registrar.settled()) return false;
+    for (const auto& [id, own] : stores.registrar.services()) {
+        if (!target.service_id.empty() && id != target.service_id) continue;
+        const auto service = stores.catalog.find_service(own.definition.name);
+        if (!service) continue;
+        for (const auto& listed : service->instances.with_id(target.node, id))
+            if (gets_clients(listed)) return true;
+    }
+    return false;
+}
+
+Waits find_waits(const Api& api, const DrainTarget& target, bool is_unwritten) {
     if (!api.catalog.connected())
         return {json::array{"other hosts, because this agent has no connection to the core"}, {}};
     const auto now = api.options.clock_ms();
-    bool is_answered = false;
+    bool is_answered = is_unwritten;
     std::chrono::milliseconds cached{0};
     std::chrono::milliseconds longest{0};
     for (const auto& [name, service] : api.catalog.services()) {
         std::optional<std::chrono::milliseconds> ttl;
         for (const auto& instance : service.view->instances) {
             if (!is_of(instance, target)) continue;
-            const bool is_out = instance.maintenance || instance.draining ||
-                                instance.health == agent::Health::critical;
-            is_answered = is_answered || !is_out;
+            is_answered = is_answered || gets_clients(instance);
             if (!ttl) ttl = api.options.longest_ttl(*service.view);
             longest = std::max(longest, *ttl);
             cached = std::max(cached,
@@ -364,7 +381,12 @@ coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
         auto open = co_await find_drain_clients(api, target.node, std::move(instances));
         if (!open.empty()) out["Connections"] = std::move(open);
     }
-    auto waits = find_waits(api, target);
+    std::function<coord::Task<bool>()> work = [&stores = api.stores,
+                                               target]() -> coord::Task<bool> {
+        co_return has_unwritten_drain(stores, target);
+    };
+    const auto is_unwritten = co_await api.agent.run<bool>(std::move(work), agent_patience);
+    auto waits = find_waits(api, target, is_unwritten.value_or(true));
     if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
     out["Waits"] = std::move(waits.reasons);
     if (waits.is_unpublished) out["Unpublished"] = true;

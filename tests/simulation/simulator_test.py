@@ -137,6 +137,10 @@ class Mended(unittest.TestCase):
             with self.subTest(source):
                 self.assert_holds(make(("source_empty", 1, 25, 0), features=[source]), "problem source_shrunk")
 
+    def test_an_engine_that_loses_its_data_just_after_the_agent_has_connected_takes_no_container_away(self):
+        plan = make(("agent_killed", 1, 1, 0), ("source_empty", 3, 45, 0), sites=((1, 1),), features=["containers"])
+        self.assert_holds(plan, "problem source_shrunk")
+
     def test_a_server_that_cannot_reach_the_leader_keeps_its_instances(self):
         with mock.patch("faults.choose_pair", lambda turn: turn.site.servers[:2]):
             self.assert_holds(make(("link_cut", 1, 35, 0), sites=((3, 3),), features=["invited"]), "problem server_cut_off")
@@ -197,19 +201,42 @@ class Mended(unittest.TestCase):
             self.assert_holds(make(("script", 1, 45, FULL), sites=((3, 3),), features=["invited"]), "problem disk_full")
         self.assertEqual(answers, [False])
 
+    def play_beside_a_full_core(self, script):
+        """The disk of the only server is full from 5 s to 60 s after the script's start."""
+        with mock.patch.dict(KINDS, script=script), mock.patch("faults.members", lambda turn: turn.site.servers):
+            self.assert_holds(make(("script", 1, 1, 0), ("disk_full", 6, 55, FULL)), "problem disk_full")
+
     def test_a_host_drains_its_instance_while_the_disks_of_the_core_are_full(self):
         async def script(turn):
-            instance = find_instances(turn, "web")[-1]
+            instance, (server, host) = find_instances(turn, "web")[-1], turn.site.hosts
+            await asyncio.sleep(15)
             instance.change(is_drained=None)
-            seen["exit code"] = (await instance.host.roster("drain", instance.id)).code
-            seen["answered on its host"] = instance.host.address in await read_addresses(instance.host, "web.service")
-            await asyncio.sleep(50)
-            seen["answered elsewhere later"] = instance.host.address in await read_addresses(turn.site.servers[0], "web.service")
+            seen["exit code"] = (await host.roster("drain", instance.id)).code
+            seen["answered on its host"] = host.address in await read_addresses(host, "web.service")
+            seen["unpublished"] = (await host.read(f"/v1/roster/drain/{instance.id}")).get("Unpublished")
+            await asyncio.sleep(60)
+            seen["answered elsewhere later"] = host.address in await read_addresses(server, "web.service")
 
         seen = {}
-        with mock.patch.dict(KINDS, script=script), mock.patch("faults.members", lambda turn: turn.site.servers):
-            self.assert_holds(make(("disk_full", 1, 40, FULL), ("script", 11, 1, 0)), "problem disk_full")
-        self.assertEqual(seen, {"exit code": commands.LATE, "answered on its host": False, "answered elsewhere later": False})
+        self.play_beside_a_full_core(script)
+        self.assertEqual(seen, {"exit code": commands.LATE, "answered on its host": False, "unpublished": True, "answered elsewhere later": False})
+
+    def test_drains_that_end_while_the_disks_of_the_core_are_full_do_not_come_back(self):
+        async def script(turn):
+            web, api, (server, host) = find_instances(turn, "web")[-1], find_instances(turn, "api")[-1], turn.site.hosts
+            for instance in (web, api):
+                instance.change(is_drained=None)
+                codes.append((await host.roster("drain", instance.id, "--wait", "0s")).code)
+            await asyncio.sleep(15)
+            codes.append((await host.roster("undrain", web.id)).code)
+            await host.roster("deregister", api.id)
+            await fleet.persist(lambda: fleet.register(api))
+            await asyncio.sleep(20)
+            answered.extend([host.address in await read_addresses(server, f"{service}.service") for service in ("web", "api")])
+
+        codes, answered = [], []
+        self.play_beside_a_full_core(script)
+        self.assertEqual((codes, answered), ([0, 0, commands.LATE], [True, True]))
 
     def test_a_floor_keeps_failing_instances_but_no_ended_ones(self):
         async def script(turn):

@@ -121,9 +121,7 @@ coord::Task<Verdict> Registrar::deregister_service(std::string id) {
     auto verdict = co_await withdraw_service(id);
     if (!drained) co_return verdict;
     if (!verdict) co_return co_await state->drain_here(std::move(id), std::nullopt);
-    const bool waits_for_core = verdict->kind == Rejection::Kind::unavailable &&
-                                state->client.state() != coord::SessionState::connected;
-    if (waits_for_core) state->drain_without_core(id, std::nullopt);
+    if (verdict->kind == Rejection::Kind::unavailable) state->drain_without_core(id, std::nullopt);
     co_return verdict;
 }
 

@@ -2,6 +2,7 @@
 // Changes the drains of this host: through the ensemble, or here first while that takes no writes.
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/registry/drained.hpp"
+#include "agent/discovery/registry/drained_znodes.hpp"
 #include "agent/discovery/registry/drains.hpp"
 #include "agent/discovery/registry/local_services.hpp"
 #include "agent/discovery/registry/registrar.hpp"
@@ -18,11 +19,18 @@
 namespace agent::registry {
 namespace {
 
-Rejection report_unpublished(const std::string& what, const Verdict& refused = {}) {
+Rejection report_unpublished(const std::string& what) {
     return {Rejection::Kind::unpublished,
-            what + " is in force on this host, but other hosts do not know of it. The agent " +
-                (refused ? "keeps trying, because " + refused->message
-                         : "will publish it when the core is back")};
+            what + " is in force on this host, but other hosts do not know of it. The agent will "
+                   "publish it when the core is back"};
+}
+
+// While the core refuses writes, instances can leave this host's answers, but cannot enter them.
+Rejection report_refused(const std::string& what, bool is_drain, const Rejection& refused) {
+    return {Rejection::Kind::unpublished,
+            what + (is_drain ? " is in force on this host" : " is accepted") +
+                ", but other hosts do not know of it. The agent keeps trying, because " +
+                refused.message};
 }
 
 }  // namespace
@@ -38,21 +46,24 @@ coord::Task<Verdict> Registrar::State::drain_here(std::string id, std::optional<
     if (has_core() && client.claim().is_held() && !drains.pending()) {
         const DrainTarget target{options.node.name, id};
         refused = co_await drains.set(target, drain);
-        // While the core refuses writes, instances can leave this host's answers, but cannot enter.
-        const bool can_wait = drain && refused && refused->kind == Rejection::Kind::unavailable;
-        if (refused && has_core() && !can_wait) co_return co_await commit(refused, "", what);
+        if (refused && refused->kind != Rejection::Kind::unavailable)
+            co_return co_await commit(refused, "", what);
         is_written = !refused;
     }
     if (!is_written) {
-        if (auto too_many = drain_without_core(id, std::move(drain))) co_return too_many;
+        if (auto too_many = drain_without_core(id, drain)) co_return too_many;
         const auto kept = co_await earlier.durable();
         if (!kept)
-            co_return Rejection{Rejection::Kind::unavailable,
-                                what +
-                                    " is in force on this host, but is not stored for a restart: " +
-                                    kept.error().message()};
+            co_return Rejection{
+                Rejection::Kind::unavailable,
+                what + " is accepted, but is neither published yet nor stored for a restart: " +
+                    kept.error().message()};
         is_written = co_await drains.await_amended(options.patience);
-        if (!is_written) co_return report_unpublished(what, refused);
+    }
+    if (!is_written) {
+        if (const auto why = reconciler.find_refusal(); !why.empty()) refused = refuse_drain(why);
+        if (refused && has_core()) co_return report_refused(what, drain.has_value(), *refused);
+        co_return report_unpublished(what);
     }
     const auto path = id.empty() ? registrations.own_path() : path_of_service(id);
     if (path.empty()) co_return Verdict{};

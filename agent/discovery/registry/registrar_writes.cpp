@@ -205,7 +205,7 @@ coord::Task<Verdict> Registrar::State::keep() {
     const auto kept = co_await file.durable();
     if (kept) co_return Verdict{};
     co_return Rejection{Rejection::Kind::unavailable,
-                        "done, but not stored for a restart: " + file_path().string() + ": " +
+                        "accepted, but not stored for a restart: " + file_path().string() + ": " +
                             kept.error().message()};
 }
 
