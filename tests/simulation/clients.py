@@ -46,6 +46,7 @@ class Client:
         self.lifetime = host.world.chance.choice(POOL_LIFETIMES)
         self.opened, self.source = 0.0, ""  # when the connection was made, and the host's address then
         self.is_waiting = False  # for a response on the open connection
+        self.agent_at_request = host.agent  # that ran when the last request was sent
 
     async def run(self) -> None:
         world, host = self.host.world, self.host
@@ -68,6 +69,8 @@ class Client:
             if error and host.is_up:
                 failed = request._replace(ended=world.now, error=f"{peer[0]}: {error}" if peer else error)
                 failed = truth.explain(failed, host, peer)
+                if self.is_waiting and self.agent_at_request is not host.agent:
+                    failed = failed._replace(facts=failed.facts | {"waits since before its agent started"})
                 world.history.requests.append(failed._replace(event="moved") if self.connection and self.source != host.address else failed)
                 world.reached.add(f"{failed.event} by {self.way}")
                 instance = world.by_address.get(peer)
@@ -93,6 +96,7 @@ class Client:
             self.opened, self.source = self.host.world.now, self.host.address
         if not self.is_waiting:
             self.connection.send_request("GET", "/")
+            self.agent_at_request = self.host.agent
         self.is_waiting = True
         words, body = await self.connection.read_message()
         self.is_waiting = False

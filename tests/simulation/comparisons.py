@@ -137,7 +137,7 @@ async def compare_answer(host: Host, service: str) -> None:
     allowed = {address for address in addresses if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, host)}
     surplus = [world.by_address.get((address, instances[0].port)) for address in addresses if address not in allowed]
     has_trouble = any(fault.names != set() for fault in world.history.faults)
-    facts = ["has target" if surplus else "no target", *["has source"] * bool(instances[0].source),
+    facts = ["has target" if surplus else "no target", *truth.list_source_facts(instances),
              *["deregistered"] * any(instance and instance.is_registered is False and has_trouble for instance in surplus)]
     world.compare(f"the answer for {service} on {host.name}", addresses, sorted(expected | allowed), *facts)
 
@@ -154,7 +154,9 @@ async def compare_link(host: Host, other: Site) -> None:
     world.compare(f"the state of {other.name} on {host.name}", state, "linked", "other site")
     expected = {instance.host.address for instance in instances if truth.is_expected(instance, servers[0]) and other.is_drained is False
                 and not truth.may_be_kept_out(instance)}
-    allowed = {address for address in addresses if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, servers[0])}
+    # This site may hold an instance that it still reaches, although the instance's own site has lost it.
+    allowed = {address for address in addresses for viewer in (servers[0], host)
+               if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, viewer)}
     world.compare(f"the answer for web of {other.name} on {host.name}", addresses, sorted(expected | allowed), "other site")
 
 

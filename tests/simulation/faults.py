@@ -11,8 +11,7 @@ from typing import Any
 import fleet
 import truth
 from comparisons import compare_problem, list_voters
-from known import ONLY_INSTANCE_UNLISTED
-from outage_judge import ANY, Write
+from outage_judge import ANY, Fault, Write
 from outside import Consul, Source
 from simulator import Result
 from steps import Impossible, Turn, step
@@ -118,8 +117,9 @@ async def program_flaps(turn: Turn) -> None:
             lasts = turn.chance.uniform(1, 4)
             counted = [at for at in counted if at > instance.host.changed] + [turn.world.now] * (lasts > RELOAD_TIME)
             # Until the third failure, nothing shows that they are one fault.
-            with turn.world.fault("returned", list_reported(instance)) if len(counted) < 3 else contextlib.nullcontext():
-                await asyncio.sleep(lasts)
+            if len(counted) < 3:
+                turn.world.history.faults.append(Fault("returned", turn.world.now, turn.world.now + lasts, list_reported(instance)))
+            await asyncio.sleep(lasts)
             instance.change(state="serving")
             await asyncio.sleep(turn.chance.uniform(2, 6))
 
@@ -532,10 +532,8 @@ async def change_source(turn: Turn, state: str, kind: type = Source) -> None:
     source = turn.choose([source for site in world.sites for source in site.sources if not source.state and isinstance(source, kind)])
     with world.fault("source", source.names | {host.node for host in source.followers}):
         turn.tell(f"{source.name} is {state}")
-        world.note(ONLY_INSTANCE_UNLISTED, source.host, state == "empty" and sum(each.state != "ended" for each in source.instances) == 1)
         source.set_state(state)
         await turn.hold()
-        world.note(ONLY_INSTANCE_UNLISTED, source.host, False)
         source.set_state("")
         for instance in source.instances:
             instance.changed = world.now

@@ -30,9 +30,10 @@ OUT_OF_REACH = {
     "it needs a master that still reports, but cannot do its work": "job_stuck virtual_addresses_missing virtual_addresses_not_written",
     "it needs programs that the simulator does not play": "dns_answer_filtered share_failing restart_failed ensemble_too_old login_keys_failing "
         "logins_ending",
-    "no long run has shown yet whether a history can have it": "alerts_failing authority_ending backup_failing backup_overdue certificate_ending "
-        "certificate_not_renewed core_tls_failing disk_nearly_full job_stopped journal_failing node_id_shared registration_lost registrations_not_saved "
-        "restart_awaited services_not_remembered sink_site_unknown site_trust_broken snapshot_failing standby_late virtual_addresses_not_saved waits_at_gate",
+    "a long run may miss it, because fewer than one seed in 200 has it": "certificate_not_renewed site_trust_broken snapshot_failing "
+        "virtual_addresses_not_saved",
+    "no seed is known to have it": "alerts_failing authority_ending backup_failing backup_overdue certificate_ending disk_nearly_full node_id_shared "
+        "registration_lost restart_awaited services_not_remembered sink_site_unknown standby_late",
 }
 
 

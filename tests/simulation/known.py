@@ -4,8 +4,6 @@ from typing import NamedTuple
 
 from outage_judge import GREEN_OUTAGE, LONG_OUTAGE, NO_ALERT, UNTRUE, Violation
 
-ONLY_INSTANCE_UNLISTED = "a source no longer lists its only instance"
-
 
 class Known(NamedTuple):
     text: str
@@ -15,7 +13,9 @@ class Known(NamedTuple):
 
 KNOWN = [
     Known("If a source suddenly lists nothing, its only instance is not held: see the known exceptions in docs/guarantees.md",
-          {LONG_OUTAGE, GREEN_OUTAGE, NO_ALERT, UNTRUE}, {ONLY_INSTANCE_UNLISTED, "has source", "no target"}),
+          {LONG_OUTAGE, GREEN_OUTAGE, NO_ALERT, UNTRUE}, {"only instance of its source", "no target"}),
+    Known("A restarted agent closes no connection to an instance that had left the answers: see the known exceptions in docs/guarantees.md",
+          {LONG_OUTAGE}, {"waits since before its agent started", "way:connection"}),
 ]
 
 

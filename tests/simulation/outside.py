@@ -37,6 +37,7 @@ class Source:
         self.world, self.host, self.followers, self.instances, self.place = world, host, followers, instances, place
         self.names = {*nodes, *(instance.service for instance in instances), *(each.node for each in followers + host.site.servers)}
         self.state, self.delay, self.changed = "", 0.0, 0.0
+        self.has_lost_only_instance = False  # It is empty, and had just one before.
         self.listed: dict[str, Any] = {}  # It is replaced, and never changed.
         self.version = 1  # grows with each change of `listed`
         self.first_version = 1  # since it has last lost or regained its data
@@ -60,6 +61,7 @@ class Source:
 
     def set_state(self, state: str) -> None:
         self.changed = self.world.now
+        self.has_lost_only_instance = state == "empty" and sum(each.state != "ended" for each in self.instances) == 1
         if "empty" in (self.state, state):
             self.restart()
         self.state, self.delay = state, self.world.chance.uniform(2, 8) if state == "late" else 0

@@ -228,6 +228,10 @@ def is_out_on_purpose(instance: Instance) -> bool:
     return is_drained or instance.stopped_on_purpose is not None or not instance.is_registered or instance.host.has_left
 
 
+def list_source_facts(instances: list[Instance]) -> set[str]:
+    return {fact for each in instances if each.source for fact in ["has source", *["only instance of its source"] * each.source.has_lost_only_instance]}
+
+
 def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Request:
     """Adds the truth to a request that has failed. `peer` is where it went."""
     world, site = client.world, client.site
@@ -279,7 +283,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     facts |= {"other site"} if any(instance.host.site is not site for instance in ([target] if target else living)) else set()
     facts |= {"external instances"} if target and any(each.host not in each.host.site.hosts for each in world.instances
                                                      if each.host.site is target.host.site and each.source) else set()
-    facts |= {"has source"} if any(instance.source for instance in concerned) else set()
+    facts |= list_source_facts(concerned)
     facts |= {"hurt by a drain"} if is_hurt else set()
     facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
     told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()
