@@ -9,13 +9,15 @@ void SinkPace::changed(TimePoint now) {
 }
 
 void SinkPace::began(TimePoint now) {
+    if (changed_at_) is_recheck_ = false;
     changed_at_.reset();
     began_at_ = now;
 }
 
 void SinkPace::ended(TimePoint now, Attempt attempt) {
     const auto rest = std::min<TimePoint::duration>(rest_share * (now - began_at_), rest_max);
-    rested_at_ = now + std::max<TimePoint::duration>(rest, wait_max_);
+    rested_at_ = std::max(now + rest, is_recheck_ ? rested_at_.value_or(now) : now + wait_max_);
+    is_recheck_ = attempt == Attempt::done;
     if (attempt == Attempt::failed || attempt == Attempt::unserved) {
         again_ = now + retry_.next();
         if (attempt == Attempt::unserved) again_ = std::min(again_, now + recheck);

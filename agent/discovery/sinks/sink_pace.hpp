@@ -5,8 +5,8 @@
 // Read by: Sinks.
 // Thread:  agent. Pure: time is an argument.
 // Holds:   a change waits `wait_min` for further changes, and until `wait_max` has passed since the
-//          last attempt. A long attempt is followed by a rest of four times its length, so that a
-//          large target costs a fifth of a processor at most.
+//          last change was applied. A long attempt is followed by a rest of four times its length,
+//          so that a large target costs a fifth of a processor at most.
 
 #include "coord/base/backoff.hpp"
 
@@ -51,6 +51,7 @@ private:
     std::chrono::milliseconds wait_max_;
     std::optional<TimePoint> changed_at_;  // the first change that no attempt has seen
     TimePoint began_at_;
+    bool is_recheck_ = false;             // The attempt has nothing new for the target.
     std::optional<TimePoint> rested_at_;  // after the last attempt
     TimePoint again_ = TimePoint::max();
     coord::Backoff retry_{retry_min, retry_max};

@@ -56,6 +56,26 @@ TEST(SinkPace, a_change_after_a_quiet_time_is_not_held_back) {
     EXPECT_EQ(pace.next(), start + SinkPace::recheck) << "it sees the change, too";
 }
 
+TEST(SinkPace, a_recheck_does_not_delay_the_next_change) {
+    SinkPace pace(milliseconds(200), seconds(5));
+    const auto attempt = [&] {
+        const auto now = pace.next();
+        pace.began(now);
+        pace.ended(now, Attempt::done);
+        return now;
+    };
+    pace.changed(start);
+    attempt();
+    const auto rechecked = attempt();
+
+    pace.changed(rechecked);
+    const auto written = attempt();
+    pace.changed(written);
+
+    EXPECT_EQ(written, rechecked + milliseconds(200));
+    EXPECT_EQ(pace.next(), written + seconds(5));
+}
+
 TEST(SinkPace, failures_are_tried_again_less_and_less_often) {
     SinkPace pace(milliseconds(0), milliseconds(0));
     std::vector<long> waits;
