@@ -1,11 +1,13 @@
 #include "http/roster/drain.hpp"
 
+#include "agent/base/model/service.hpp"
 #include "agent/base/net/moment.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "agent/base/net/within.hpp"
 #include "agent/discovery/connections/hook_report.hpp"
 #include "agent/discovery/failover/site_store.hpp"
 #include "agent/discovery/gate/gate.hpp"
+#include "agent/discovery/sinks/desired_set.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "coord/base/encoding.hpp"
@@ -311,13 +313,25 @@ json::array find_stale_hooks(const Api& api, const Principal& who) {
     return named;
 }
 
+// If a stopping unit's program has ended, or its clients have nowhere else to go, waiting would only
+// delay its restart.
+bool waits_for_sinks(const Api& api, const agent::catalog::InstanceView& instance) {
+    if (instance.draining || instance.maintenance) return true;
+    if (!agent::sinks::awaits_release(instance) || std::ranges::any_of(instance.record.checks(),
+                                                                       agent::is_of_closed_port,
+                                                                       &agent::Check::definition))
+        return false;
+    const auto service = api.catalog.find_whole(instance.record.service());
+    return service && (service->abroad || std::ranges::any_of(service->instances, gets_clients));
+}
+
 // The sinks, on any host, that have not released the target yet, in words.
 coord::Task<json::array> find_holding_sinks(SinkApi& api, const DrainTarget& target) {
     agent::sinks::DrainedInstances drained;
     for (const auto& [name, service] : api.catalog.services()) {
         for (const auto& instance : service.view->instances) {
             const auto& record = instance.record;
-            if (is_of(instance, target) && (instance.draining || instance.maintenance))
+            if (is_of(instance, target) && waits_for_sinks(api, instance))
                 drained.emplace(name, agent::instance_name(record.id(), record.node()));
         }
     }

@@ -3,7 +3,7 @@
 // check's output.
 //
 // Fed by:  FollowedUnits, which adds the result of a failure to systemd's state; FollowedContainers.
-// Read by: CatalogTree and the overview's excuses; Registrations, which publish the end of a
+// Read by: CatalogTree, sinks and the overview's excuses; Registrations, which publish the end of a
 //          transition at once.
 // Thread:  any; pure functions.
 
@@ -32,6 +32,11 @@ inline bool is_unit_in_transition(const CheckDefinition& check, const CheckStatu
     return check.kind == CheckKind::systemd &&
            (status.output == "deactivating" || status.output == "activating" ||
             status.output == queued_output);
+}
+
+// The unit was told to stop, and its program may still be serving.
+inline bool is_unit_stopping(const Check& check) {
+    return check.definition.kind == CheckKind::systemd && check.status.output == "deactivating";
 }
 
 // "activating: exit-code 3"

@@ -1,8 +1,11 @@
 #include "agent/discovery/sinks/desired_set.hpp"
 
 #include "agent/base/config/settings/sinks.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/model/unit_transition.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/instance_view.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/ip/address.hpp>
@@ -153,6 +156,12 @@ bool follows(const std::vector<std::string>& services, std::string_view service)
     });
 }
 
+bool awaits_release(const catalog::InstanceView& instance) {
+    if (instance.draining || instance.maintenance) return true;
+    return instance.health == Health::critical &&
+           std::ranges::any_of(instance.record.checks(), is_unit_stopping);
+}
+
 DesiredService desire(const catalog::ServiceView& service,
                       const config::SinkConfig& sink,
                       const catalog::Where& where) {
@@ -168,7 +177,7 @@ DesiredService desire(const catalog::ServiceView& service,
     const bool takes_next_site = std::ranges::none_of(choices, is_backup, &catalog::Choice::rule);
     for (const auto& choice : choices) {
         const auto& instance = *choice.instance;
-        if (choice.site == nullptr && (instance.draining || instance.maintenance))
+        if (choice.site == nullptr && awaits_release(instance))
             desired.drained.push_back(
                 {std::string(instance.record.id()), std::string(instance.record.node())});
         const bool is_next = takes_next_site && choice.rule == catalog::Rule::next_site;
@@ -198,7 +207,8 @@ bool concerns_sinks(const catalog::Instances::Change& change) {
     const auto& was = change.before->record;
     const auto& is = change.after->record;
     return state_of(*change.before) != state_of(*change.after) ||
-           (!was.is_same(is) && definition_of(was) != definition_of(is));
+           (!was.is_same(is) && (definition_of(was) != definition_of(is) ||
+                                 awaits_release(*change.before) != awaits_release(*change.after)));
 }
 
 DesiredService resize(DesiredService service, std::size_t count) {

@@ -54,7 +54,7 @@ struct DesiredService {
     std::vector<std::string> addresses = {};
     std::size_t left_out = 0;
     bool is_registered = false;  // the catalog knows the name
-    // Instances that an operator has drained, even if the target never had them.
+    // Instances that a drain may wait for, even if the target never had them: see awaits_release().
     std::vector<InstanceKey> drained = {};
 
     bool operator==(const DesiredService&) const = default;
@@ -67,10 +67,14 @@ using DesiredSet = std::vector<std::shared_ptr<const DesiredService>>;
 // own service, "consul": balancers have no use for it.
 bool follows(const std::vector<std::string>& services, std::string_view service);
 
+// Whether `roster drain` may wait for the sinks to release the instance: it is drained, or its unit
+// was told to stop.
+bool awaits_release(const catalog::InstanceView& instance);
+
 DesiredService desire(const catalog::ServiceView& service,
                       const config::SinkConfig& sink,
                       const catalog::Where& where = {catalog::Scope::plain});
-// Whether the change may alter the result of desire(). A check's new output does not.
+// Whether the change may alter the result of desire(). A check's new output usually does not.
 bool concerns_sinks(const catalog::Instances::Change& change);
 
 // Returns the service with `count` instances: drops some, or makes some up.

@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace agent::sinks {
@@ -21,7 +22,15 @@ coord::Task<Parsed<std::string>> ExecSink::render(DesiredSet set) {
 }
 
 coord::Task<Outcome> ExecSink::apply(DesiredSet set) {
-    if (told_ == set) co_return Outcome{.is_confirmed = true};
+    const auto gives_same_input = [](const auto& a, const auto& b) {
+        return a == b ||
+               (a->name == b->name && a->instances == b->instances && a->addresses == b->addresses);
+    };
+    if (told_ && std::ranges::equal(*told_, set, gives_same_input)) {
+        told_ = std::move(set);
+        co_return Outcome{.is_confirmed = true};
+    }
+    told_.reset();  // A program that fails may have done a part of its work.
     auto command = command_;
     const auto rendered = co_await render(set);
     command.input = *rendered.value;

@@ -1,6 +1,7 @@
 #include "agent/discovery/sinks/follower.hpp"
 
 #include "agent/base/model/field_json.hpp"
+#include "agent/discovery/sinks/desired_set.hpp"
 #include "coord/base/log.hpp"
 
 #include <fmt/format.h>
@@ -162,7 +163,7 @@ bool Follower::note(const std::string& name,
     if (!view) views_.erase(name);
     const auto changes = catalog::changed_instances(before.get(), view.get());
     const auto is_drained = [](const catalog::InstanceView* instance) {
-        return instance != nullptr && (instance->draining || instance->maintenance);
+        return instance != nullptr && awaits_release(*instance);
     };
     bool has_revoked = false;
     for (const auto& [was, is] : changes) {

@@ -32,15 +32,21 @@ TEST(ExecSink, the_program_gets_each_set_once_and_again_if_it_fails) {
 
     EXPECT_EQ(apply(web), "");
     EXPECT_EQ(apply(web), "");
+    auto with_stopping_unit = *web.front();
+    with_stopping_unit.drained.push_back({"web", "host1"});
+    EXPECT_EQ(apply(agent::sinks::DesiredSet{
+                  std::make_shared<const agent::sinks::DesiredService>(with_stopping_unit)}),
+              "");
     EXPECT_NE(apply(fail), "");
     EXPECT_NE(apply(fail), "");
+    EXPECT_NE(apply(web), "");
 
     std::ifstream in(out);
     const auto line_of = [](const auto& set) {
         return boost::json::serialize(agent::sinks::to_json(set)) + "\n";
     };
     EXPECT_EQ(std::string(std::istreambuf_iterator<char>(in), {}),
-              line_of(web) + line_of(fail) + line_of(fail));
+              line_of(web) + line_of(fail) + line_of(fail) + line_of(web));
 }
 
 }  // namespace
