@@ -89,6 +89,44 @@ class Listeners(unittest.TestCase):
         self.listen(port)
         self.expect(web="in")
 
+    def await_failure(self, name):
+        def has_failed():
+            check = self.agent.get("/v1/agent/checks").json()[f"service:{name}"]
+            return check["Status"] == "critical" and check["Output"]
+        wait_until("the check has failed", has_failed)
+
+    def test_a_check_that_failed_before_the_program_listened_does_not_wait_for_its_interval(self):
+        self.start()
+        program = self.enterContext(socket.socket())
+        program.bind(("127.0.0.1", 0))
+        port = program.getsockname()[1]
+        self.register("web", port, Check={"TCP": f"127.0.0.1:{port}", "Interval": "1h"})
+        self.await_failure("web")
+        self.agent.terminate()  # A check that has run before is not new, and gets no extra runs for that reason.
+        self.start()
+        self.await_failure("web")
+
+        program.listen()
+
+        self.expect(web="in")
+
+    def test_a_program_that_listens_before_it_is_ready_gets_extra_runs_whose_failures_do_not_count(self):
+        self.start()
+        listener, port = self.listen()
+        listener.settimeout(60)
+        self.register("web", port, Check={"HTTP": f"http://127.0.0.1:{port}/", "Interval": "1h", "DeregisterCriticalServiceAfter": "5s"})
+
+        statuses = ["503 Starting"] * 6 + ["200 OK"]
+
+        def answer_one():
+            with listener.accept()[0] as connection:
+                if connection.recv(4096):  # The diagnosis connects too, but sends nothing.
+                    connection.sendall(f"HTTP/1.0 {statuses.pop(0)}\r\n\r\n".encode())
+            return not statuses
+
+        wait_until("the check has run seven times", answer_one)
+        self.expect(web="in")
+
     def test_a_program_that_crashes_again_and_again_is_told_once_and_is_out_while_another_serves(self):
         self.start('[checks]\nkeep_flapping_out = "10m"\n')
         self.register("web", 80)

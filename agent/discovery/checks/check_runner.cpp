@@ -94,6 +94,9 @@ struct Slot {
     Clock::time_point deregisters_at;  // the first attempt
     Clock::time_point started;         // of the current run
     Clock::time_point passed;          // when the last run began, if it was not critical
+    Clock::time_point regular_at;      // the next run by its interval
+    Clock::time_point retries_since;   // the start of its program, until a run succeeds
+    bool is_extra = false;             // the current run, or else the next
     bool is_running = false;
     bool is_removed = false;
     bool has_timed_out = false;  // the last run
@@ -156,6 +159,8 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     void begin(const SlotPtr& slot) {
+        // A program that has just been registered may be starting.
+        if (!slot->service_id.empty() && !slot->state.has_run()) slot->retries_since = Clock::now();
         if (is_polled(slot->kind) && slot->is_for_tag)
             run_after(
                 slot,
@@ -208,6 +213,31 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         // A check without a pending timer is running, or about to.
         if (is_due && slot->timer.cancel() > 0) due(slot);
         return false;
+    }
+
+    void retry_early(const std::string& id) {
+        const auto found = slots.find(id);
+        if (found == slots.end() || !is_polled(found->second->kind)) return;
+        const auto slot = found->second;
+        slot->retries_since = Clock::now();
+        if (!is_failing(*slot) || slot->timer.cancel() == 0) return;
+        if (!std::exchange(slot->is_extra, true)) slot->regular_at = slot->timer.expiry();
+        run_after(slot, milliseconds(0));
+    }
+
+    static bool is_failing(const Slot& slot) {
+        const bool is_rising = !slot.is_for_tag && slot.passed != Clock::time_point();
+        return slot.state.has_run() && !is_rising && slot.state.status().health == Health::critical;
+    }
+
+    void plan_next_run(const SlotPtr& slot, Clock::time_point now) {
+        using std::chrono::ceil;
+        const auto regular = ceil<milliseconds>(slot->regular_at - now);
+        auto delay = regular;
+        if (is_failing(*slot) && slot->retries_since != Clock::time_point())
+            delay = retry_delay(ceil<milliseconds>(now - slot->retries_since), regular);
+        slot->is_extra = delay < regular;
+        run_after(slot, delay);
     }
 
     void start(const SlotPtr& slot) {
@@ -288,9 +318,15 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
 
         const auto now = Clock::now();
         const auto took = std::chrono::duration_cast<milliseconds>(now - slot->started);
-        run_after(slot, next_delay(slot->period, took, chance()));
         const auto before = slot->state.status().health;
-        const auto status = slot->state.decide(result.status, now);
+        const bool has_failed = result.status.health == Health::critical;
+        std::optional<CheckStatus> status;
+        if (!has_failed || !slot->is_extra || now >= slot->regular_at) {
+            slot->regular_at = now + next_delay(slot->period, took, chance());
+            status = slot->state.decide(result.status, now);
+        }
+        if (!has_failed) slot->retries_since = {};
+        plan_next_run(slot, now);
         if (slot->is_for_tag && slot->state.status().health != Health::passing)
             slot->passed = slot->started;
         if (status)
@@ -427,6 +463,10 @@ bool CheckRunner::has_passed(const std::string& check_id, Clock::time_point sinc
 
 bool CheckRunner::confirm(const std::string& check_id, Clock::time_point since) {
     return state_->confirm(check_id, since);
+}
+
+void CheckRunner::retry_early(const std::vector<std::string>& check_ids) {
+    for (const auto& id : check_ids) state_->retry_early(id);
 }
 
 Clock::duration CheckRunner::delay() const {

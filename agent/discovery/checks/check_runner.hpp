@@ -85,6 +85,9 @@ public:
                                   std::chrono::steady_clock::time_point since) const;
     // The same. If not, the check runs now, but once a second at most.
     bool confirm(const std::string& check_id, std::chrono::steady_clock::time_point since);
+    // For a program that has just started. Checks that are critical, or become so, get extra runs
+    // for a while. An extra run that fails does not count, and does not move the next regular one.
+    void retry_early(const std::vector<std::string>& check_ids);
     // For how long the next check has been waiting because too many are running.
     [[nodiscard]] std::chrono::steady_clock::duration delay() const;
     // Waits until a run of any check has ended.

@@ -24,4 +24,11 @@ milliseconds next_delay(milliseconds interval, milliseconds run, double chance) 
     return std::max(milliseconds(0), scaled(interval, 0.95 + chance / 10) - run);
 }
 
+milliseconds retry_delay(milliseconds since_start, milliseconds regular) {
+    constexpr milliseconds pause_min{1'000};
+    constexpr milliseconds retries_last{30'000};
+    const auto pause = std::max(pause_min, since_start / 2);
+    return since_start < retries_last && pause + pause_min <= regular ? pause : regular;
+}
+
 }  // namespace agent::checks

@@ -19,4 +19,9 @@ first_delay(std::chrono::milliseconds interval, bool has_run, double chance);
 std::chrono::milliseconds
 next_delay(std::chrono::milliseconds interval, std::chrono::milliseconds run, double chance);
 
+// From the end of a failed run, `since_start` after its program has begun to listen. Returns
+// `regular`, the delay of the next regular run, if no extra run comes before that.
+std::chrono::milliseconds retry_delay(std::chrono::milliseconds since_start,
+                                      std::chrono::milliseconds regular);
+
 }  // namespace agent::checks

@@ -24,6 +24,8 @@ constexpr std::chrono::seconds refused_for{3};
 constexpr std::size_t reach_probes_max = 64;   // at the same time
 constexpr std::size_t reach_problems_max = 4;  // of each kind
 
+bool is_listening(const registry::SeenPort& seen) { return seen.was_open && seen.closed_ms == 0; }
+
 // A reload leaves no line.
 void log_port(const std::string& id,
               const registry::SeenPort& before,
@@ -178,8 +180,11 @@ void ReachWatch::review_ports() {
             ? closed_ports_.review(services, node, network_, tcp_read_)
             : closed_ports_.review(std::move(ids), services, node, network_, tcp_read_);
     for (const auto& [id, seen] : changes) {
-        log_port(id, services.at(id).seen_port, seen);
+        const auto before = services.at(id).seen_port;
+        log_port(id, before, seen);
         registrar_.set_seen_port(id, seen);
+        if (is_listening(seen) && !is_listening(before))
+            runner_.retry_early(registrar_.checks_of(id));
     }
 }
 
@@ -339,6 +344,7 @@ coord::Task<void> ReachWatch::follow_start(coord::Loop::Run run, std::string id,
         tell(id);
     }
     review_ports();  // Otherwise its port would count as closed for another moment.
+    runner_.retry_early(registrar_.checks_of(id));
     starts_.erase(id);
     faults_.erase(id);
     tell(id);

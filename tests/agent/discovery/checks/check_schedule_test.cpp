@@ -27,6 +27,17 @@ TEST(CheckSchedule, runs_are_spaced_from_start_to_start_with_five_percent_of_cha
               milliseconds(700));
 }
 
+TEST(CheckSchedule, extra_runs_become_rarer_and_end_after_half_a_minute) {
+    using std::chrono::seconds;
+    EXPECT_EQ(agent::checks::retry_delay(seconds(0), seconds(600)), seconds(1));
+    EXPECT_EQ(agent::checks::retry_delay(seconds(20), seconds(600)), seconds(10));
+    EXPECT_EQ(agent::checks::retry_delay(seconds(30), seconds(600)), seconds(600));
+}
+
+TEST(CheckSchedule, no_extra_run_comes_just_before_a_regular_one) {
+    EXPECT_EQ(agent::checks::retry_delay(milliseconds(0), milliseconds(1900)), milliseconds(1900));
+}
+
 TEST(CheckSchedule, a_run_longer_than_its_interval_is_followed_at_once) {
     EXPECT_EQ(agent::checks::next_delay(milliseconds(1000), milliseconds(5000), 0.5),
               milliseconds(0));
