@@ -31,6 +31,7 @@ namespace {
 
 constexpr std::size_t source_writers_max = 64;
 constexpr std::chrono::seconds failed_writer_stays{2};
+constexpr std::chrono::seconds catalog_shows_within{5};
 
 }  // namespace
 
@@ -52,6 +53,7 @@ ExternalSource::ExternalSource(coord::Client& client,
 }
 
 void ExternalSource::start(std::function<void()> elected) {
+    verifying_.start_asleep();
     coord::ElectionCallbacks callbacks;
     callbacks.elected = [this, elected = std::move(elected)](auto) {
         is_elected_ = true;
@@ -71,6 +73,7 @@ void ExternalSource::start(std::function<void()> elected) {
 
 void ExternalSource::stop() {
     probes_.stop();
+    verifying_.stop();
     election_.reset();
     is_elected_ = false;
     begin_if_allowed();
@@ -107,6 +110,7 @@ void ExternalSource::begin_if_allowed() {
     }
     if (std::exchange(is_writing_, may_write()) == may_write()) return;
     waiting_.clear();
+    unseen_.clear();
     refusals_.clear();
     if (!is_writing_) return;
     hold_missing();
@@ -274,10 +278,31 @@ coord::Task<void> ExternalSource::write_waiting() {
             refusals_[path] = refused->message;
             co_await pause_for(client_.io(), std::chrono::seconds(1));
             if (is_writing_) waiting_[path] = node;
+        } else if (is_writing_ && is_unseen(path, node)) {
+            unseen_[path] = node;
+            verifying_.wake_after(catalog_shows_within);
         }
         in_flight_.erase(path);
     }
     --writers_;
+}
+
+// Whether the znode should exist, and the catalog lacks it.
+bool ExternalSource::is_unseen(const std::string& path, const std::string& node) const {
+    if (path == node_path(node))
+        return (node == node_.name || further_.contains(node)) && !catalog_.find_node(node);
+    const auto wanted = wanted_.find(path);
+    if (wanted == wanted_.end()) return false;
+    const auto& service = wanted->second.service;
+    const auto known = catalog_.find_service(service.name);
+    return catalog::instances_of(known.get()).with_id(node, service.id).empty();
+}
+
+// If somebody removes a new znode before the catalog has read it, no publication tells of that.
+void ExternalSource::write_unseen() {
+    for (const auto& [path, node] : std::exchange(unseen_, {}))
+        if (is_unseen(path, node)) waiting_[path] = node;
+    write_soon();
 }
 
 coord::Task<registry::Verdict> ExternalSource::write(std::string path, std::string node) {

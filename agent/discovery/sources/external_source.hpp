@@ -21,6 +21,7 @@
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/loop.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/election.hpp"
 
@@ -96,6 +97,8 @@ private:
     void note(const catalog::InstanceView& instance);
     void write_soon();
     coord::Task<void> write_waiting();
+    [[nodiscard]] bool is_unseen(const std::string& path, const std::string& node) const;
+    void write_unseen();
     coord::Task<registry::Verdict> write(std::string path, std::string node);
     coord::Task<registry::Verdict> write_node(std::string name);
     void resign_soon();
@@ -116,6 +119,7 @@ private:
     std::map<std::string, InstanceRecord> wanted_;  // by path
     std::map<std::string, NodeRecord> further_;     // by name
     std::map<std::string, std::string> waiting_;    // paths to compare, each with its node
+    std::map<std::string, std::string> unseen_;     // the same: written, but not yet in the catalog
     std::set<std::string> in_flight_;
     std::size_t writers_ = 0;
     std::map<std::string, std::string> refusals_;        // by path
@@ -123,6 +127,7 @@ private:
     std::set<std::string> removed_;  // paths that are gone for sure, until that is written
     catalog::Guard guard_;
     catalog::GuardProbes probes_;
+    coord::Loop verifying_{client_.io(), "source", {}, [this] { write_unseen(); }};
 };
 
 }  // namespace agent::sources
