@@ -102,9 +102,6 @@ class Listeners(unittest.TestCase):
         port = program.getsockname()[1]
         self.register("web", port, Check={"TCP": f"127.0.0.1:{port}", "Interval": "1h"})
         self.await_failure("web")
-        self.agent.terminate()  # A check that has run before is not new, and gets no extra runs for that reason.
-        self.start()
-        self.await_failure("web")
 
         program.listen()
 

@@ -99,6 +99,7 @@ struct Slot {
     bool is_extra = false;             // the current run, or else the next
     bool is_running = false;
     bool is_removed = false;
+    bool has_succeeded = false;  // the last run
     bool has_timed_out = false;  // the last run
 };
 
@@ -159,8 +160,6 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     }
 
     void begin(const SlotPtr& slot) {
-        // A program that has just been registered may be starting.
-        if (!slot->service_id.empty() && !slot->state.has_run()) slot->retries_since = Clock::now();
         if (is_polled(slot->kind) && slot->is_for_tag)
             run_after(
                 slot,
@@ -222,12 +221,13 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         slot->retries_since = Clock::now();
         if (!is_failing(*slot) || slot->timer.cancel() == 0) return;
         if (!std::exchange(slot->is_extra, true)) slot->regular_at = slot->timer.expiry();
-        run_after(slot, milliseconds(0));
+        const auto pause = slot->started + options.interval_min - Clock::now();
+        run_after(slot, std::max(milliseconds(0), std::chrono::ceil<milliseconds>(pause)));
     }
 
     static bool is_failing(const Slot& slot) {
-        const bool is_rising = !slot.is_for_tag && slot.passed != Clock::time_point();
-        return slot.state.has_run() && !is_rising && slot.state.status().health == Health::critical;
+        return slot.state.has_run() && !slot.has_succeeded &&
+               slot.state.status().health == Health::critical;
     }
 
     void plan_next_run(const SlotPtr& slot, Clock::time_point now) {
@@ -309,7 +309,6 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         counters.runs[kind].add();
         if (result.status.health == Health::critical) counters.failures[kind].add();
         if (result.timed_out) counters.timeouts.add();
-        slot->has_timed_out = result.timed_out;
         slot->passed =
             result.status.health == Health::critical ? Clock::time_point() : slot->started;
         start_waiting();
@@ -319,13 +318,14 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         const auto now = Clock::now();
         const auto took = std::chrono::duration_cast<milliseconds>(now - slot->started);
         const auto before = slot->state.status().health;
-        const bool has_failed = result.status.health == Health::critical;
+        slot->has_succeeded = result.status.health != Health::critical;
         std::optional<CheckStatus> status;
-        if (!has_failed || !slot->is_extra || now >= slot->regular_at) {
+        if (slot->has_succeeded || !slot->is_extra || now >= slot->regular_at) {
             slot->regular_at = now + next_delay(slot->period, took, chance());
+            slot->has_timed_out = result.timed_out;
             status = slot->state.decide(result.status, now);
         }
-        if (!has_failed) slot->retries_since = {};
+        if (slot->has_succeeded) slot->retries_since = {};
         plan_next_run(slot, now);
         if (slot->is_for_tag && slot->state.status().health != Health::passing)
             slot->passed = slot->started;

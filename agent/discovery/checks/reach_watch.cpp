@@ -183,8 +183,14 @@ void ReachWatch::review_ports() {
         const auto before = services.at(id).seen_port;
         log_port(id, before, seen);
         registrar_.set_seen_port(id, seen);
-        if (is_listening(seen) && !is_listening(before))
-            runner_.retry_early(registrar_.checks_of(id));
+        if (!is_listening(seen) || is_listening(before)) continue;
+        const auto check_ids = registrar_.checks_of(id);
+        for (const auto& check_id : check_ids) {
+            // The registrar may not have told the runner of a new check yet.
+            const auto check = registrar_.checks().get(check_id);
+            if (check && is_polled(check->definition.kind)) runner_.put(*check);
+        }
+        runner_.retry_early(check_ids);
     }
 }
 

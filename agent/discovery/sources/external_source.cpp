@@ -1,4 +1,3 @@
-// Tested by: tests/system/kubernetes_test.py
 #include "agent/discovery/sources/external_source.hpp"
 
 #include "agent/base/model/problem.hpp"
