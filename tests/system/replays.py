@@ -50,7 +50,8 @@ def time_to_leave(fleet, owner, port, path):
     began = time.monotonic()
     reply = owner.request("PUT", path)
     # A sanitizer can slow the core down so much that the agent stops waiting for it. The instance must leave all the same.
-    assert reply.status == 200 or (IS_SANITIZED and b"Not published yet" in reply.body), f"PUT {path}: {reply.status} {reply.body!r}"
+    is_late = b"Not published yet" in reply.body or b"has not committed it yet" in reply.body
+    assert reply.status == 200 or (IS_SANITIZED and is_late), f"PUT {path}: {reply.status} {reply.body!r}"
     fleet.await_answers(lambda ports: ports and port not in ports, seconds=60)
     return time.monotonic() - began
 

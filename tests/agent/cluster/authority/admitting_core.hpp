@@ -62,7 +62,7 @@ struct AdmittingCore : testing::Test {
     coord::ClientOptions client_options() {
         coord::ClientOptions options;
         options.connect = "127.0.0.1:1";
-        options.dial = [this] { return core.server().dial(); };
+        options.dial = [this] { return core.dial(); };
         return options;
     }
 
