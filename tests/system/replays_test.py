@@ -14,7 +14,7 @@ import cases
 import machines
 from replay_fleets import HERE, Fleet, RosterHost
 from replays import REPLAYS, TTL_CHECK, Pods, register_marked, supervise
-from roster import fill_disk, pause, wait_until
+from roster import IS_SANITIZED, fill_disk, pause, wait_until
 
 
 class Replays(unittest.TestCase):
@@ -377,9 +377,10 @@ class Keys(Case):
             for number in range(560):
                 server.put(f"/v1/kv/many/a/{number}", bytes(500_000))
             self.assertIn(watch.result().status, (200, 413))
-        # A slow agent answers 500 for as long as it is busy with the writes.
-        status = wait_until("it answers", lambda: {agent.request("GET", "/v1/kv/many/?recurse").status} - {500})
-        self.assertEqual(status, {413})
+        if IS_SANITIZED:  # The agent can be too slow to answer in time.
+            wait_until("it refuses them", lambda: agent.request("GET", "/v1/kv/many/?recurse").status == 413)
+        else:
+            self.assertEqual(agent.request("GET", "/v1/kv/many/?recurse").status, 413)
         wait_until("it has only the key that its host has read", lambda: count_keys(agent) == 1, 30)
         self.assertEqual(len(agent.request("GET", "/v1/kv/many/a/7?raw").body), 500_000)
         line = wait_until("status names them", lambda: next((line for line in agent.lines() if line["Problem"] == "keys_large"), None), 30, every=0.5)

@@ -186,7 +186,7 @@ void ReachWatch::review_ports() {
         if (!is_listening(seen) || is_listening(before)) continue;
         const auto check_ids = registrar_.checks_of(id);
         for (const auto& check_id : check_ids) {
-            // The registrar may not have told the runner of a new check yet.
+            // The registrar tells the runner of a new check only in a later turn.
             const auto check = registrar_.checks().get(check_id);
             if (check && is_polled(check->definition.kind)) runner_.put(*check);
         }
