@@ -3,6 +3,7 @@
 #include "coord/base/server_names.hpp"
 #include "coord/base/tls_peer.hpp"
 #include "coord/client/client_session_link.hpp"
+#include "coord/client/handshake_timeout.hpp"
 #include "coord/proto/error.hpp"
 #include "coord/proto/jute.hpp"
 
@@ -35,21 +36,31 @@ std::chrono::microseconds any_up_to(std::chrono::microseconds longest, std::mt19
 
 Task<void> ClientSession::run() {
     const auto self = shared_from_this();
+    HandshakeTimeout handshake_timeout;
     while (!over_) {
         const auto host = hosts_.next();
         const auto link = std::make_shared<Link>(io_, host.name, options_.frame_bytes_max);
         link_ = link;
         is_dialled_ = options_.dial && host == first_host_;
         // Each host gets an equal part of the timeout, as in Java's client.
-        join_by_ =
-            Clock::now() + options_.session_timeout / static_cast<int>(hosts_.attempts_per_round());
+        const auto began = Clock::now();
+        const auto attempts = hosts_.attempts_per_round();
+        join_by_ = began + options_.session_timeout / static_cast<int>(attempts);
         check_connection();
         ++tried_;
         attempts_.add();
         refused_locally_ = false;
-        bool in = co_await connect(link, host);
+        const bool accepted = co_await connect(link, host);
+        join_by_ = began + handshake_timeout.get(options_.session_timeout, attempts);
+        bool in = accepted;
         if (in && tls_ && !is_dialled_) in = co_await secure(link);
         if (in) in = co_await handshake(link);
+        if (!accepted)
+            handshake_timeout.note_unreachable();
+        else if (in || Clock::now() < join_by_)
+            handshake_timeout.note_answer();
+        else
+            handshake_timeout.note_timeout();
         if (in) co_await serve(link);
         link->close();
         if (in) lost();

@@ -14,6 +14,7 @@
 #include "coord/base/backoff.hpp"
 #include "coord/base/tls_context.hpp"
 #include "coord/base/tls_peer.hpp"
+#include "coord/client/handshake_timeout.hpp"
 #include "coord/proto/error.hpp"
 #include "coord/proto/feed.hpp"
 #include "coord/proto/requests.hpp"
@@ -231,6 +232,9 @@ private:
     void lose() {
         const bool was_serving = stage_ == Stage::serving;
         const bool was_silent = Clock::now() >= deadline_;
+        // Unlike an agent, it does not know whether the server has accepted the connection.
+        if (stage_ == Stage::greeting)
+            was_silent ? handshake_timeout_.note_timeout() : handshake_timeout_.note_answer();
         link_.reset();
         stage_ = Stage::waiting;
         deadline_ = Clock::now();
@@ -307,7 +311,7 @@ private:
 
     void greet() {
         stage_ = Stage::greeting;
-        deadline_ = Clock::now() + world_.timeout / 5;
+        deadline_ = Clock::now() + handshake_timeout_.get(world_.timeout, 5);
         ::SSL_use_cert_and_key(link_->tls(), certificate_.get(), key_.get(), world_.chain, 1);
         link_->add([&](Encoder& out) {
             coord::ConnectRequest{last_zxid_,
@@ -329,6 +333,7 @@ private:
             untried_.clear();
             return false;
         }
+        handshake_timeout_.note_answer();
         session_ = response.session;
         password_ = response.password;
         stage_ = Stage::serving;
@@ -608,6 +613,7 @@ private:
     Names untried_;  // servers
     authority::MovePlan plan_;
     coord::Backoff backoff_{milliseconds(10), milliseconds(1000)};
+    coord::HandshakeTimeout handshake_timeout_;
     Clock::time_point deadline_;  // for the server to say something; without one, to connect
     Clock::time_point sent_at_;
     Clock::time_point look_at_;  // whether to ping, or to move

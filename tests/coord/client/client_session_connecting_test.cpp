@@ -138,6 +138,23 @@ TEST_F(ClientSessionTest, leaves_a_host_that_does_not_answer_the_handshake) {
     await_state(SessionState::connected);
 }
 
+TEST_F(ClientSessionTest, connects_if_each_host_needs_more_than_its_part_of_the_timeout) {
+    auto chosen = options(milliseconds(3000));
+    for (int more = 0; more < 4; ++more) chosen.connect += "," + server.address();
+    open(chosen);
+    for (int given_up = 0; given_up < 3; ++given_up) {
+        (void)server.await_connect();
+        server.await_disconnect();
+    }
+
+    (void)server.await_connect();
+    io.run_for(milliseconds(700));
+    server.accept_session(session_id);
+
+    await_state(SessionState::connected);
+    EXPECT_EQ(metric("roster_client_connect_attempts_total"), 4);
+}
+
 TEST_F(ClientSessionTest, tries_the_next_host_after_a_refused_connection) {
     auto chosen = options();
     chosen.connect = "127.0.0.1:1," + server.address();
