@@ -51,7 +51,12 @@ public:
     static NodeOptions quick() {
         NodeOptions options;
         options.heartbeat = std::chrono::milliseconds(20);
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+        // An election that the test has not asked for may lose what it has proposed.
+        options.election_timeout = std::chrono::milliseconds(1000);
+#else
         options.election_timeout = std::chrono::milliseconds(200);
+#endif
         options.segment_bytes = std::size_t{256} << 10U;
         return options;
     }
