@@ -184,7 +184,12 @@ class OnBothEngines:
         self.host.start("web1", *WEB, "--restart=always", script="httpd -p 80; sleep 0.5; exit 47")
         wait_until("it is a loop", lambda: self.host.inspect("web1")["RestartCount"] >= 2)
         self.await_critical("47")
-        wait_until("status has the cause", lambda: [line for line in self.host.status() if line["Name"] == "web" and "47" in line["Why"]], 10)
+
+        def has_cause():
+            """Returns the lines if they lack it, so that a failure shows them."""
+            lines = self.host.status()
+            return any(line["Name"] == "web" and "47" in line["Why"] for line in lines) or lines
+        await_equal("status has the cause", has_cause, True)
         restarts = self.host.inspect("web1")["RestartCount"]
 
         def has_run_again():
