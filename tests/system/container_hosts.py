@@ -79,7 +79,13 @@ class ContainerHost(contextlib.ExitStack):
         return int(self.inspect(name)["NetworkSettings"]["Ports"][port][0]["HostPort"])
 
     def remove(self, *names):
-        self.engine.run("rm", "--force", *["--time=0"] * (self.engine.name == "podman"), *names)
+        if self.engine.name != "podman":
+            self.engine.run("rm", "--force", *names)
+            return
+        # Podman fails if a container ends by itself just before it is killed.
+        for is_last in (False, False, True):
+            if self.engine.run("rm", "--force", "--ignore", "--time=0", *names, check=is_last).returncode == 0:
+                return
 
     def remove_all(self):
         if containers := self.engine.run("ps", "--all", "--quiet").stdout.split():
