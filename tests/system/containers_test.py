@@ -56,6 +56,13 @@ class OnBothEngines:
         wait_until(f"{name} passes", lambda: self.host.states("web").get(name) == "passing", 10)
         return container
 
+    def await_cause(self, words):
+        def has_cause():
+            """Returns the lines if they lack it, so that a failure shows them."""
+            lines = self.host.status()
+            return any(line["Name"] == "web" and words in line["Why"] for line in lines) or lines
+        await_equal("status has the cause", has_cause, True, 25)  # A line about flapping changes every 10 s.
+
     def await_critical(self, cause):
         def is_critical():
             check = self.host.check("web", "web1")
@@ -184,18 +191,13 @@ class OnBothEngines:
         self.host.start("web1", *WEB, "--restart=always", script="httpd -p 80; sleep 0.5; exit 47")
         wait_until("it is a loop", lambda: self.host.inspect("web1")["RestartCount"] >= 2)
         self.await_critical("47")
-
-        def has_cause():
-            """Returns the lines if they lack it, so that a failure shows them."""
-            lines = self.host.status()
-            return any(line["Name"] == "web" and "47" in line["Why"] for line in lines) or lines
-        await_equal("status has the cause", has_cause, True)
         restarts = self.host.inspect("web1")["RestartCount"]
 
         def has_run_again():
             self.assertEqual(self.host.states("web"), {"web1": "critical"})
             return self.host.inspect("web1")["RestartCount"] > restarts + 1
-        wait_until("it has run once more", has_run_again)
+        wait_until("it has run once more", has_run_again)  # This comes first, because Docker doubles its pause each time.
+        self.await_cause("code 47")
 
     def test_status_names_the_containers_that_are_refused(self):
         refused = {"typo": ("roster.nmae", ["--publish=80", "--label=roster.nmae=web"]),
@@ -331,6 +333,18 @@ class Docker(OnBothEngines, unittest.TestCase):
         self.await_critical("memory")
         self.host.remove("web1")
         self.host.await_states("web", {})
+
+    def test_status_has_the_exit_code_of_a_flapping_container_whose_port_has_closed_first(self):
+        self.addCleanup(self.host.run, "systemctl", "restart", "roster")  # The agent forgets the failures.
+        self.host.start("web1", *WEB, "--restart=always", script="until [ -e /end ]; do sleep 0.1; done; sleep 2; exit 48")
+        for _ in range(3):
+            self.engine.run("exec", "--detach", "web1", "sh", "-c", "echo $$ >/pid; exec httpd -f -p 80")
+            self.host.await_states("web", {"web1": "passing"})
+            self.engine.run("exec", "web1", "sh", "-c", "kill $(cat /pid)")
+            self.await_critical("stopped listening")
+        self.await_cause("flapping")
+        self.engine.run("exec", "web1", "touch", "/end")
+        self.await_cause("code 48")
 
     def test_nothing_is_stale_after_a_restart_of_the_engine(self):
         self.start_web("returns", "--stop-timeout=0", "--restart=always")

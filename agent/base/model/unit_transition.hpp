@@ -46,4 +46,19 @@ inline bool has_unit_failed(const CheckDefinition& check, const CheckStatus& sta
     return check.kind == CheckKind::systemd && status.output.find(": ") != std::string::npos;
 }
 
+// The output says how the process has ended: "restarts in a loop: exit code 3". A container can also
+// fail while its process runs.
+inline bool has_unit_crashed(const CheckDefinition& check, const CheckStatus& status) {
+    if (!is_of_container(check)) return has_unit_failed(check, status);
+    return (status.output.starts_with("restarts") || status.output.starts_with("killed")) &&
+           status.output.find(": ") != std::string::npos;
+}
+
+// Whether `next` is the first news of a crash of a unit or container that is out already.
+inline bool reveals_crash(const Check& check, const CheckStatus& next) {
+    return check.status.health == Health::critical && !is_unit_stopping(check) &&
+           !has_unit_crashed(check.definition, check.status) &&
+           has_unit_crashed(check.definition, next);
+}
+
 }  // namespace agent

@@ -53,7 +53,14 @@ void FlapBook::note(Failure failure, Time now) {
     const bool is_known = known != series_.end();
     if (!is_known && series_.size() >= series_max) return;
     // An instance that is out cannot fail again. But a program may end before it has ever served.
-    if (!failure.did_serve && !failure.is_end) return;
+    if (!failure.did_serve && !failure.is_end) {
+        // A port closes before the exit code is known.
+        if (failure.is_crash && is_known && known->second.last.service == failure.service) {
+            known->second.last.why = std::move(failure.why);
+            known->second.is_text_outdated = true;
+        }
+        return;
+    }
     auto& series = series_[failure.id];
     if (!is_known || series.last.service != failure.service) {
         series = {};
@@ -64,6 +71,7 @@ void FlapBook::note(Failure failure, Time now) {
     const bool is_counted =
         series.count > 0 && goes_on && series.last.registered_ms == failure.registered_ms;
     series.last = std::move(failure);
+    series.is_text_outdated = true;
     if (is_counted) return;
     series.last_at = now;
     const auto& last = series.last;
@@ -80,11 +88,11 @@ void FlapBook::pass_time(Time now) {
     });
     for (auto& [id, series] : series_) {
         if (series.count < flaps_from) continue;
-        const bool is_due = series.count != series.text_count && now >= series.text_at + text_lasts;
+        const bool is_due = series.is_text_outdated && now >= series.text_at + text_lasts;
         if (!series.text.empty() && !is_due) continue;
         series.text = describe_series(series);
         series.text_at = now;
-        series.text_count = series.count;
+        series.is_text_outdated = false;
     }
 }
 

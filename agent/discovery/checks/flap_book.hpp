@@ -38,6 +38,7 @@ public:
         bool is_end = false;       // It is deregistered for this failure.
         bool is_reported = false;  // Its program has set a TTL check to critical.
         bool is_of_role = false;   // It has only lost its role.
+        bool is_crash = false;     // `why` says how the process of its unit or container has ended.
     };
 
     struct Series {
@@ -49,7 +50,7 @@ public:
         Time out_until;
         std::string text;  // empty: it does not flap yet
         Time text_at;
-        std::size_t text_count = 0;
+        bool is_text_outdated = false;
     };
 
     // `time_out_max`: 0 keeps no instance out.

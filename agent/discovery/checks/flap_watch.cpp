@@ -88,7 +88,8 @@ void FlapWatch::note(const registry::Failing& failing) {
                 .is_end = !check,
                 .is_reported = check && check->definition.ttl.count() > 0 &&
                                !options_.runner.timed_out(check->definition.id),
-                .is_of_role = !role.empty()},
+                .is_of_role = !role.empty(),
+                .is_crash = check && has_unit_crashed(check->definition, check->status)},
                std::chrono::steady_clock::now());
     reviewing_.wake();
 }

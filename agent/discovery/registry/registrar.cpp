@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/tag_check.hpp"
+#include "agent/base/model/unit_transition.hpp"
 #include "agent/discovery/registry/external_entries.hpp"
 #include "agent/discovery/registry/registrar_state.hpp"
 #include "coord/base/log.hpp"
@@ -290,7 +291,7 @@ void Registrar::set_check_status(const std::string& check_id, CheckStatus status
     const auto line = status.output.substr(0, status.output.find('\n'));
     if (auto check =
             health != Health::passing && state.failing ? checks().get(check_id) : std::nullopt;
-        check && would_flip(*check, health) &&
+        check && (would_flip(*check, health) || reveals_crash(*check, status)) &&
         (check->definition.tag.empty() ? health == Health::critical
                                        : is_role(check->definition.tag))) {
         check->status = status;

@@ -158,8 +158,8 @@ public:
 
     // Called when a service has been registered, also if it has not changed.
     void on_registered(std::function<void(const std::string& id)> told);
-    // Called before a check becomes critical, before a closed port counts as lasting, and by
-    // report_failure(). `told` must not change the registrations.
+    // Called before a check becomes critical or reveals a crash, before a closed port counts as
+    // lasting, and by report_failure(). `told` must not change the registrations.
     void on_failing(std::function<void(const Failing&)> told);
     // Set it before start(). Called with the ids of the checks that are new, gone or defined
     // differently, once for all changes in a turn of the event loop.

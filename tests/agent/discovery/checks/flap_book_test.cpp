@@ -90,6 +90,26 @@ TEST_F(FlapBookTest, a_text_changes_every_ten_seconds_at_most_and_gets_the_last_
     EXPECT_NE(series().text.find("32 failures"), std::string::npos) << series().text;
 }
 
+TEST_F(FlapBookTest, a_cause_that_is_learned_later_comes_with_the_next_text_and_is_no_failure) {
+    fail(3);
+
+    failure.did_serve = false;
+    auto crash = failure;
+    crash.why = "signal 9";
+    crash.is_crash = true;
+    book.note(crash, now);
+    book.note(failure, now);
+    pass(9);
+    EXPECT_TRUE(series().text.ends_with("exit code 47"));
+    pass(1);
+    EXPECT_TRUE(series().text.ends_with("signal 9"));
+
+    failure.is_end = true;
+    fail(1);
+    EXPECT_TRUE(series().text.ends_with("exit code 47"));
+    EXPECT_EQ(series().count, 3U);
+}
+
 TEST_F(FlapBookTest, the_time_out_grows_to_its_limit_also_if_it_fails_only_when_it_is_back) {
     std::vector<std::int64_t> times;
     fail(3);

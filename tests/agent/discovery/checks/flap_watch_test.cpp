@@ -117,6 +117,23 @@ TEST_F(FlapWatchTest, an_instance_stays_out_over_its_registrations_but_only_whil
     EXPECT_TRUE(becomes("crashes", Health::passing));
 }
 
+TEST_F(FlapWatchTest, the_cause_is_an_exit_code_that_comes_late_but_not_that_of_a_planned_stop) {
+    add("crashes");
+    auto& registrar = agent.registrar();
+
+    toggle("crashes", {"failed: signal 9"});
+    registrar.set_seen_port("crashes", {.was_open = true, .closed_ms = 1, .has_just_closed = true});
+    registrar.set_seen_port("crashes", {.was_open = true, .closed_ms = 1});
+    toggle("crashes", {"activating: exit-code 47"});
+    registrar.set_seen_port("crashes", {.was_open = true});
+    toggle("crashes", {"deactivating", "deactivating: exit-code 143", "failed: exit-code 143"});
+
+    ASSERT_TRUE(flap({"crashes"}));
+    const auto text = watch.problems().front().text;
+    EXPECT_NE(text.find("4 failures"), std::string::npos) << text;
+    EXPECT_TRUE(text.ends_with("exit-code 47")) << text;
+}
+
 TEST_F(FlapWatchTest, a_program_that_toggles_its_check_stays_in) {
     add("steady");
     add("toggles", CheckKind::ttl);
