@@ -478,6 +478,21 @@ class Mended(unittest.TestCase):
     def test_no_host_is_wrong_when_all_clocks_step(self):
         self.assert_told(self.assert_script_holds(lambda turn: faults.step_clock(turn, turn.site, 3600), 40), "clock", times=1)
 
+    def test_a_missing_primary_is_a_problem_although_all_clocks_step_back(self):
+        async def script(turn):
+            async def step_back():
+                await asyncio.sleep(steps_after)
+                await faults.step_clock(turn, turn.site, -3600)
+
+            stepping = turn.world.simulator.spawn(step_back())
+            await asyncio.sleep(10)
+            await faults.change_program(turn, "hung", "hangs", [each for each in turn.world.instances if each.is_primary])
+            await stepping
+
+        for steps_after in (0, 14):
+            with self.subTest(steps_after):
+                self.assert_script_holds(script, 70, "problem role_unclear", hosts=1, features=["primary"])
+
     def test_a_host_that_follows_what_it_asks_for_has_its_virtual_names_after_a_reboot_without_the_core(self):
         async def script(turn):
             outage = turn.world.simulator.spawn(faults.cut_power(turn, turn.site.servers))

@@ -1,6 +1,7 @@
 #include "agent/status/overview/excuse.hpp"
 
 #include "agent/base/model/unit_transition.hpp"
+#include "agent/status/overview/grace_period.hpp"
 
 #include <algorithm>
 
@@ -42,22 +43,23 @@ std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
     });
     const auto transition_ends_ms =
         instance.since_ms + std::chrono::milliseconds(transition_lasts_max).count();
-    if (changing != checks.end() && now_ms < transition_ends_ms)
+    if (changing != checks.end() &&
+        is_in_grace_period(now_ms, instance.since_ms, transition_ends_ms))
         return Excuse{is_of_container(changing->definition)
                           ? "its container is stopping or starting"
                           : "systemd is stopping or starting its unit",
                       transition_ends_ms};
     const auto until_ms = instance.is_starting ? end_of_start(instance) : 0;
-    if (now_ms >= until_ms) return std::nullopt;
+    if (!is_in_grace_period(now_ms, instance.since_ms, until_ms)) return std::nullopt;
     return Excuse{"it is starting: its checks have not passed yet", until_ms};
 }
 
 std::optional<Excuse> find_excuse(const bulletins::AbsentHost& host, std::int64_t now_ms) {
-    constexpr auto lasts_ms = std::chrono::milliseconds(reboot_lasts_max).count();
-    const auto gone_ms = now_ms - host.since_ms;
-    if (host.why != bulletins::Absence::stopped || gone_ms >= lasts_ms || gone_ms < -lasts_ms)
+    const auto until_ms = host.since_ms + std::chrono::milliseconds(reboot_lasts_max).count();
+    if (host.why != bulletins::Absence::stopped ||
+        !is_in_grace_period(now_ms, host.since_ms, until_ms))
         return std::nullopt;
-    return Excuse{"a host was stopped", host.since_ms + lasts_ms};
+    return Excuse{"a host was stopped", until_ms};
 }
 
 }  // namespace agent::overview

@@ -9,6 +9,7 @@
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/gate/permit.hpp"
 #include "agent/status/overview/excuse.hpp"
+#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
 
@@ -42,8 +43,10 @@ bool is_role_served(const catalog::ServiceView& home,
 }
 
 // Returns nothing if no check decides about the tag any more.
-std::optional<MissingRole>
-examine_role(const catalog::ServiceView& home, const std::string& tag, std::int64_t lost_ms) {
+std::optional<MissingRole> examine_role(const catalog::ServiceView& home,
+                                        const std::string& tag,
+                                        std::int64_t lost_ms,
+                                        std::int64_t now_ms) {
     using std::chrono::milliseconds;
     constexpr milliseconds interval_max = std::chrono::seconds(30);
     constexpr milliseconds published_within = std::chrono::seconds(3);
@@ -66,8 +69,10 @@ examine_role(const catalog::ServiceView& home, const std::string& tag, std::int6
     }
     if (!oldest_ms) return std::nullopt;
     role.since_ms = lost_ms != 0 ? lost_ms : *oldest_ms;
-    role.due_ms =
-        lost_ms > *oldest_ms ? lost_ms + move_lasts.count() : *oldest_ms + start_lasts.count();
+    const bool has_clock_stepped_back = *oldest_ms > now_ms + start_lasts.count();
+    const bool is_move = lost_ms > *oldest_ms || (lost_ms != 0 && has_clock_stepped_back);
+    role.grace_begins_ms = is_move ? lost_ms : *oldest_ms;
+    role.due_ms = role.grace_begins_ms + (is_move ? move_lasts : start_lasts).count();
     return role;
 }
 
@@ -92,7 +97,7 @@ void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
         auto with_tag = question;
         with_tag.tags = {tag};
         if (is_role_served(*home, change.after.get(), with_tag)) return false;
-        auto role = examine_role(*home, tag, roles.are_filled ? now_ms : roles.lost_ms);
+        auto role = examine_role(*home, tag, roles.are_filled ? now_ms : roles.lost_ms, now_ms);
         if (!role) return true;
         missing_.try_emplace(name, std::move(*role));
         return false;
@@ -125,8 +130,10 @@ std::optional<std::int64_t> excuse_missing(const MissingRole& role,
                                            std::int64_t now_ms) {
     if (sum.has_fault) return std::nullopt;
     if (role.is_drained) return 0;
+    const auto due_ms =
+        is_in_grace_period(now_ms, role.grace_begins_ms, role.due_ms) ? role.due_ms : 0;
     const auto until_ms =
-        std::max({role.due_ms, sum.until_ms, permit == nullptr ? 0 : permit->until_ms});
+        std::max({due_ms, sum.until_ms, permit == nullptr ? 0 : permit->until_ms});
     return now_ms < until_ms ? std::optional(until_ms) : std::nullopt;
 }
 

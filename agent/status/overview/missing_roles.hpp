@@ -25,6 +25,7 @@ namespace agent::overview {
 struct MissingRole {
     std::string tag;  // in lower case
     std::int64_t since_ms = 0;
+    std::int64_t grace_begins_ms = 0;
     std::int64_t due_ms = 0;  // until then, the checks might not have noticed the next holder
     bool has_holder = false;  // an instance has the tag, but does not serve
     bool is_drained = false;  // that instance is drained

@@ -254,8 +254,11 @@ void Picture::apply(gate::PlannedWork planned) {
 }
 
 void Picture::pass_time() {
+    constexpr std::int64_t correction_max_ms = 1000;
+    const auto before_ms = now_ms_;
     if (clock_ms_) now_ms_ = clock_ms_();
-    if (deadline_ms_ == 0 || now_ms_ < deadline_ms_) return;
+    const bool has_stepped_back = now_ms_ < before_ms - correction_max_ms;
+    if (deadline_ms_ == 0 || (now_ms_ < deadline_ms_ && !has_stepped_back)) return;
     deadline_ms_ = 0;
     has_passed_deadline_ = true;
     changed_.insert(noted_.begin(), noted_.end());

@@ -186,6 +186,26 @@ TEST_F(ExcuseTest, a_start_lasts_as_long_as_the_checks_say) {
     EXPECT_FALSE(picture.look().is_well()) << "it has reported a failure";
 }
 
+TEST_F(ExcuseTest, a_clock_that_steps_back_does_not_prolong_a_start) {
+    for (const auto kind : {CheckKind::tcp, CheckKind::systemd}) {
+        Check check;
+        check.definition.kind = kind;
+        check.status.output = "activating";
+        auto web = starting(check);
+        now_ms = 7'200'000;
+        support::edit(web)->at(0).since_ms = now_ms;
+        show(web);
+        EXPECT_TRUE(picture.look().is_well());
+
+        now_ms -= 5'000;
+        EXPECT_TRUE(picture.take_deadline());
+        EXPECT_TRUE(picture.look().is_well());
+
+        now_ms -= 3'600'000;
+        EXPECT_FALSE(picture.look().is_well());
+    }
+}
+
 TEST_F(ExcuseTest, a_unit_may_restart_for_a_while_unless_it_has_failed) {
     Check check;
     check.definition.kind = CheckKind::systemd;

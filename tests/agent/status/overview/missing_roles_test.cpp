@@ -100,6 +100,18 @@ TEST_F(MissingRolesTest, a_new_service_has_time_to_find_its_primary) {
     EXPECT_EQ(picture.look().wrong.size(), 1U);
 }
 
+TEST_F(MissingRolesTest, a_clock_that_steps_back_does_not_prolong_the_time_after_a_restart) {
+    show(db({primary, replica}));
+    show(db({replica}));
+    now_ms += 7'200'000;
+    auto restarted = *db({replica});
+    support::edit(restarted)->at(0).since_ms = now_ms;
+    EXPECT_TRUE(show(std::make_shared<const catalog::ServiceView>(restarted)).wrong.empty());
+
+    now_ms -= 3'600'000;
+    EXPECT_EQ(picture.look().wrong.size(), 1U);
+}
+
 TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one_never) {
     show(db({primary, replica}));
     primary.health = Health::critical;
