@@ -65,7 +65,7 @@ void ContainerServices::start() {
         followed_.restore(service.definition, check ? check->status : CheckStatus());
     }
     if (!options_.config.socket.empty()) return coord::spawn(io_, "containers", follow());
-    followed_.take({.is_whole = true}, options_.clock_ms());
+    followed_.take({.is_whole = true}, options_.clock_ms(), std::chrono::steady_clock::now());
     carry_out();
 }
 
@@ -85,7 +85,8 @@ coord::Task<void> ContainerServices::follow() {
         // The first failure after news may be a restart of the root helper.
         const bool is_first_failure = std::exchange(token, news.token) != 0 && token == 0;
         if (is_first_failure) continue;
-        if (token != 0 || !news.fault.empty()) followed_.take(news, options_.clock_ms());
+        if (token != 0 || !news.fault.empty())
+            followed_.take(news, options_.clock_ms(), std::chrono::steady_clock::now());
         if (asked - compared >= register_again_every) {
             compared = asked;
             followed_.order_again([this](const auto& id) { return !owns(id); });

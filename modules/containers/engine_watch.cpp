@@ -63,7 +63,19 @@ std::int64_t database_stamp(const std::string& root) {
     return stamp != 0 ? stamp : Clock::now().time_since_epoch() / std::chrono::seconds(1);
 }
 
+// Whether a recent time belongs to the container's last run. If the start lies in the future, the
+// clock has stepped back since.
+bool is_after_start(std::int64_t time_ms, const Container& container, std::int64_t now_ms) {
+    return time_ms > container.started_ms ||
+           (time_ms != 0 && time_ms <= now_ms && now_ms < container.started_ms);
+}
+
 }  // namespace
+
+void EngineWatch::Known::forget_events_if(const std::function<bool(std::int64_t)>& is_outdated) {
+    std::erase_if(signals, [&](const auto& one) { return is_outdated(one.second); });
+    if (is_outdated(died_ms)) died_ms = 0;
+}
 
 // No earlier process has given out this token.
 EngineWatch::EngineWatch(boost::asio::io_context& io,
@@ -230,6 +242,10 @@ coord::Fallible EngineWatch::take_event(std::string_view line) {
     auto& known = known_[id];
     if (known.declares_nothing) return {};
     known.listed.clear();
+    // After a step back of the clock, only the order of events tells which are of an earlier run.
+    if (action == "start")
+        known.forget_events_if(
+            [&](auto at_ms) { return std::max(at_ms, event.value->time_ms) > clock_ms_(); });
     if (action == "die") {
         known.exit_code = exit_code;
         known.died_ms = time_ms;
@@ -255,10 +271,11 @@ coord::Task<coord::Fallible> EngineWatch::list(std::shared_ptr<Events> events, b
     });
     // No event has told of their end. The reader gets a whole list, and decides whether to believe it.
     const bool may_lack_events = reads_all || events->end.has_value();
-    const auto is_missing = [&](const auto& one) {
+    const auto is_missing = [&, now_ms = clock_ms_()](const auto& one) {
         const auto& last = one.second.container;
         return may_lack_events && last && last->status == "running" &&
-               last->started_ms < began_ms && one.second.died_ms <= last->started_ms &&
+               is_after_start(began_ms, *last, now_ms) &&
+               !is_after_start(one.second.died_ms, *last, now_ms) &&
                !listed.value->contains(one.first);
     };
     if (std::ranges::count_if(known_, is_missing) > 1) {
@@ -358,7 +375,7 @@ coord::Task<sources::ApiReply> EngineWatch::read(std::string id) {
 void EngineWatch::note_removal(const std::string& id) {
     auto& known = known_[id];
     if (auto last = known.container;
-        last && last->status == "running" && known.died_ms > last->started_ms) {
+        last && last->status == "running" && is_after_start(known.died_ms, *last, clock_ms_())) {
         last->status = "exited";
         last->exit_code = known.exit_code;
         last->has_restart_policy = false;
@@ -375,11 +392,12 @@ void EngineWatch::store(const std::string& id, Known& known, Container container
     // After --publish-all, Docker forgets even that the ports were published.
     if (container.status != "running" && known.container && known.container->started_ms != 0)
         container.ports = known.container->ports;
+    known.forget_events_if(
+        [&](auto at_ms) { return !is_after_start(at_ms, container, clock_ms_()); });
     for (const auto& [signal, sent_ms] : known.signals) {
         const bool stops =
             signal == SIGTERM || signal == SIGKILL || signal == container.stop_signal;
-        if (stops && sent_ms > container.started_ms)
-            container.told_to_stop_ms = std::max(container.told_to_stop_ms, sent_ms);
+        if (stops) container.told_to_stop_ms = std::max(container.told_to_stop_ms, sent_ms);
     }
     // The engine forgets why the last run ended when the next one begins.
     if (container.status == "running" && container.restart_count > 0) {

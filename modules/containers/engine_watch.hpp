@@ -54,6 +54,8 @@ private:
         std::map<std::int64_t, std::int64_t> signals;  // when each was last sent
         std::int64_t exit_code = 0;                    // of the last "die"
         std::int64_t died_ms = 0;
+
+        void forget_events_if(const std::function<bool(std::int64_t time_ms)>& is_outdated);
     };
     // The stream of events of one connection.
     struct Events {

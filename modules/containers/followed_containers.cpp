@@ -65,16 +65,16 @@ void FollowedContainers::restore(const ServiceDefinition& service, const CheckSt
     offer.ordered = status;
 }
 
-void FollowedContainers::take(const ContainerNews& news, std::int64_t now_ms) {
+void FollowedContainers::take(const ContainerNews& news, std::int64_t now_ms, SteadyTime now) {
     const bool was_away = !std::exchange(engine_fault_, news.fault).empty();
     engine_refusal_ = news.refusal;
     const bool is_complete = news.is_whole && news.fault.empty();
-    if (is_complete) remove_all_but(news.changed, now_ms);
+    if (is_complete) remove_all_but(news.changed, now);
     for (const auto& id : news.gone) remove(id);
     for (const auto& container : news.changed) put(container, now_ms);
     for (const auto& id : std::exchange(unsettled_, {}))
         if (containers_.contains(id)) review(containers_.at(id), now_ms);
-    end_holds(now_ms);
+    end_holds(now);
     if (!is_complete && was_away == !news.fault.empty()) return;
 
     std::vector<std::string> unclaimed;
@@ -88,8 +88,7 @@ void FollowedContainers::take(const ContainerNews& news, std::int64_t now_ms) {
     for (const auto& id : unclaimed) withdraw(id, {});
 }
 
-void FollowedContainers::remove_all_but(const std::vector<Container>& containers,
-                                        std::int64_t now_ms) {
+void FollowedContainers::remove_all_but(const std::vector<Container>& containers, SteadyTime now) {
     std::set<std::string> gone;
     for (const auto& [id, followed] : containers_) gone.insert(id);
     std::set<std::string> listed;  // services
@@ -102,11 +101,11 @@ void FollowedContainers::remove_all_but(const std::vector<Container>& containers
         if (!declared.value) continue;
         for (const auto& service : declared.value->services) listed.insert(service.id);
     }
-    hold_missing(listed, now_ms);
+    hold_missing(listed, now);
     for (const auto& id : gone) remove(id);
 }
 
-void FollowedContainers::hold_missing(const std::set<std::string>& listed, std::int64_t now_ms) {
+void FollowedContainers::hold_missing(const std::set<std::string>& listed, SteadyTime now) {
     const auto is_missing = [&](const auto& one) {
         return !listed.contains(one.first) && !held_.contains(one.first);
     };
@@ -120,13 +119,13 @@ void FollowedContainers::hold_missing(const std::set<std::string>& listed, std::
             owner != containers_.end())
             owner->second.ids.erase(id);
         if (std::erase_if(offer.service.tags, is_role) > 0) offer.is_registered = false;
-        offer.held_until_ms = now_ms + guard_.hold_max.count();
+        offer.held_until = now + guard_.hold_max;
         offer.probe = 0;  // The next one begins at once.
         held_.insert(id);
     }
 }
 
-void FollowedContainers::end_holds(std::int64_t now_ms) {
+void FollowedContainers::end_holds(SteadyTime now) {
     std::erase_if(held_, [this](const auto& id) { return !offers_.at(id).owner.empty(); });
     if (held_.empty()) return;
     std::set<std::pair<std::string, std::uint16_t>> taken;
@@ -134,8 +133,7 @@ void FollowedContainers::end_holds(std::int64_t now_ms) {
         if (!held_.contains(id)) taken.emplace(offer.service.address, offer.service.port);
     for (const auto& id : std::set(held_)) {
         const auto& offer = offers_.at(id);
-        if (now_ms >= offer.held_until_ms ||
-            taken.contains({offer.service.address, offer.service.port}))
+        if (now >= offer.held_until || taken.contains({offer.service.address, offer.service.port}))
             withdraw(id, "its engine no longer lists its container");
     }
 }

@@ -19,6 +19,7 @@
 #include "modules/containers/container.hpp"
 #include "modules/containers/declaration.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -59,6 +60,8 @@ struct ContainerOrders {
 
 class FollowedContainers {
 public:
+    using SteadyTime = std::chrono::steady_clock::time_point;
+
     static constexpr std::int64_t stable_after_ms = 10'000;  // Docker's mark of a good start
     static constexpr std::int64_t restarts_within_ms = 2'000;
     static constexpr std::int64_t stops_within_ms = 300'000;  // then it has ignored the signal
@@ -70,7 +73,8 @@ public:
     // Takes a service that a previous process of the agent has registered, without its checks.
     void restore(const ServiceDefinition& service, const CheckStatus& status);
     // Call it every few seconds, also without news: some states end with time.
-    void take(const ContainerNews& news, std::int64_t now_ms);
+    // `now_ms` is the time of day, which the engine uses.
+    void take(const ContainerNews& news, std::int64_t now_ms, SteadyTime now);
     // False once the container has gone, or has another probe.
     [[nodiscard]] bool wants(const PortProbe& probe) const;
     // Returns whether to probe again.
@@ -102,15 +106,15 @@ private:
         std::uint64_t probe = 0;  // the number of the one in progress; 0: none
         bool is_registered = false;
         std::optional<CheckStatus> ordered;
-        int silences = 0;                // probes in a row without a reply
-        std::int64_t held_until_ms = 0;  // the engine no longer lists it; 0: it does
+        int silences = 0;       // probes in a row without a reply
+        SteadyTime held_until;  // if the engine no longer lists it
     };
 
     void put(const Container& container, std::int64_t now_ms);
     void remove(const std::string& id);
-    void remove_all_but(const std::vector<Container>& containers, std::int64_t now_ms);
-    void hold_missing(const std::set<std::string>& listed, std::int64_t now_ms);
-    void end_holds(std::int64_t now_ms);
+    void remove_all_but(const std::vector<Container>& containers, SteadyTime now);
+    void hold_missing(const std::set<std::string>& listed, SteadyTime now);
+    void end_holds(SteadyTime now);
     void review(Followed& followed, std::int64_t now_ms);
     void aim(Offer& offer, const Container& container) const;
     void note_faults(const Container& container,

@@ -24,12 +24,12 @@ namespace kubernetes = agent::kubernetes;
 
 void follow_container(const containers::Container& container, bool is_other_way) {
     containers::FollowedContainers followed({{"", is_other_way, is_other_way}, "n", "10.0.0.1"});
-    followed.take({.changed = {container}}, 1);
+    followed.take({.changed = {container}}, 1, {});
     for (const auto& probe : followed.take_orders().probes)
         followed.take(probe, containers::PortState::open);
     for (const auto& order : followed.take_orders().services)
         fuzz::expect(order.definition && validate(*order.definition).empty());
-    followed.take({.is_whole = true}, 2);
+    followed.take({.is_whole = true}, 2, {});
     fuzz::expect(followed.problems().empty());
 }
 

@@ -117,9 +117,9 @@ class Engine(socketserver.ThreadingUnixStreamServer):
         for lines in self.streams:
             lines.put(line)
 
-    def announce(self, action, identity, **attributes):
+    def announce(self, action, identity, ahead=0, **attributes):
         self.send(json.dumps({"Type": "container", "Action": action, "Actor": {"ID": identity, "Attributes": attributes},
-                              "timeNano": time.time_ns()}).encode())
+                              "timeNano": time.time_ns() + ahead * 10**9}).encode())
 
     def start(self, name, **changes):
         identity = self.add(name, **changes)
@@ -278,6 +278,31 @@ class MockEngine(unittest.TestCase):
         del self.engine.containers[first]
         self.engine.announce("die", first, exitCode="47")
         wait_until("status has the cause", lambda: [line for line in self.status() if line["Name"] == "web" and "47" in line["Why"]], every=0.2)
+
+    def test_a_stop_and_a_crash_are_noticed_after_the_clock_has_stepped_back(self):
+        self.engine.remove(self.follow())
+        stopping, crashing = (self.engine.start(name, State={"StartedAt": "2100-01-01T00:00:00Z"}) for name in ("stopping", "crashing"))
+        self.await_passing("stopping", "crashing")
+        self.engine.announce("kill", stopping, signal="15")
+        self.await_passing("crashing")
+        self.engine.remove(stopping)
+        self.await_critical()
+
+        del self.engine.containers[crashing]
+        self.engine.announce("die", crashing, exitCode="47")
+        wait_until("status has the cause", lambda: [line for line in self.status() if line["Name"] == "web" and "47" in line["Why"]], every=0.2)
+
+    def test_a_stop_from_before_a_step_back_does_not_count_for_the_next_run(self):
+        first = self.follow()
+        self.engine.announce("kill", first, ahead=60, signal="15")
+        self.await_critical("first")
+        self.engine.start("first", State={"StartedAt": "2021-01-01T00:00:00Z"})
+        self.await_passing("first")
+
+        self.engine.announce("kill", first, signal="15")  # Docker repeats the events of the last minutes, and all later ones.
+        self.await_critical("first")
+        self.engine.announce("start", self.engine.add("first", State={"StartedAt": "2100-01-01T00:00:00Z"}), ahead=1800)
+        self.await_passing("first")
 
     def test_an_engine_without_events_is_asked_instead(self):
         self.follow()

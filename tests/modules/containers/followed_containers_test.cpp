@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -23,7 +24,8 @@ struct ContainersFollowed : testing::Test {
     using Outputs = std::map<std::string, std::string>;  // by service id; empty: it passes
 
     void take(const ContainerNews& news) {
-        followed.take(news, now_ms);
+        followed.take(
+            news, now_ms, std::chrono::steady_clock::time_point(std::chrono::milliseconds(now_ms)));
         probe();
     }
     void put() { take({.changed = {web}}); }
