@@ -44,22 +44,23 @@ std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
     const auto transition_ends_ms =
         instance.since_ms + std::chrono::milliseconds(transition_lasts_max).count();
     if (changing != checks.end() &&
-        is_in_grace_period(now_ms, instance.since_ms, transition_ends_ms))
+        is_in_grace_period(now_ms, instance.since_ms, transition_lasts_max))
         return Excuse{is_of_container(changing->definition)
                           ? "its container is stopping or starting"
                           : "systemd is stopping or starting its unit",
                       transition_ends_ms};
     const auto until_ms = instance.is_starting ? end_of_start(instance) : 0;
-    if (!is_in_grace_period(now_ms, instance.since_ms, until_ms)) return std::nullopt;
+    const std::chrono::milliseconds start_lasts(until_ms - instance.since_ms);
+    if (!is_in_grace_period(now_ms, instance.since_ms, start_lasts)) return std::nullopt;
     return Excuse{"it is starting: its checks have not passed yet", until_ms};
 }
 
 std::optional<Excuse> find_excuse(const bulletins::AbsentHost& host, std::int64_t now_ms) {
-    const auto until_ms = host.since_ms + std::chrono::milliseconds(reboot_lasts_max).count();
     if (host.why != bulletins::Absence::stopped ||
-        !is_in_grace_period(now_ms, host.since_ms, until_ms))
+        !is_in_grace_period(now_ms, host.since_ms, reboot_lasts_max))
         return std::nullopt;
-    return Excuse{"a host was stopped", until_ms};
+    return Excuse{"a host was stopped",
+                  host.since_ms + std::chrono::milliseconds(reboot_lasts_max).count()};
 }
 
 }  // namespace agent::overview

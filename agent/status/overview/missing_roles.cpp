@@ -130,8 +130,8 @@ std::optional<std::int64_t> excuse_missing(const MissingRole& role,
                                            std::int64_t now_ms) {
     if (sum.has_fault) return std::nullopt;
     if (role.is_drained) return 0;
-    const auto due_ms =
-        is_in_grace_period(now_ms, role.grace_begins_ms, role.due_ms) ? role.due_ms : 0;
+    const std::chrono::milliseconds grace(role.due_ms - role.grace_begins_ms);
+    const auto due_ms = is_in_grace_period(now_ms, role.grace_begins_ms, grace) ? role.due_ms : 0;
     const auto until_ms =
         std::max({due_ms, sum.until_ms, permit == nullptr ? 0 : permit->until_ms});
     return now_ms < until_ms ? std::optional(until_ms) : std::nullopt;

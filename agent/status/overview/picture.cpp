@@ -6,6 +6,7 @@
 #include "agent/discovery/gate/waiters.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/flapping_lines.hpp"
+#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/headline.hpp"
 #include "agent/status/overview/majority.hpp"
 
@@ -45,9 +46,8 @@ Line line_of(const bulletins::AbsentHost& host) {
 
 // For a host that runs without its agent. Returns whether that has become a problem.
 bool describe_stop(const bulletins::AbsentHost& host, std::int64_t now_ms, Line& line) {
-    constexpr auto lasts_ms = std::chrono::milliseconds(agent_stop_lasts_max).count();
-    if (std::abs(now_ms - host.since_ms) < lasts_ms) {
-        line.until_ms = host.since_ms + lasts_ms;
+    if (is_in_grace_period(now_ms, host.since_ms, agent_stop_lasts_max)) {
+        line.until_ms = host.since_ms + std::chrono::milliseconds(agent_stop_lasts_max).count();
         return false;
     }
     line.why = "its agent was stopped, so its programs cannot look up services; if that is "
@@ -167,10 +167,9 @@ void Picture::note_departures(const catalog::ServiceView& before,
         if (!one.node || !one.node->record.drain || departures_.size() == list_max ||
             !after.instances.with_id(record.node(), record.id()).empty())
             continue;
-        departures_.push_back(
-            {.instance = {.service = after.name, .id = std::string(record.id())},
-             .host = std::string(record.node()),
-             .until_ms = now_ms_ + std::chrono::milliseconds(reboot_lasts_max).count()});
+        departures_.push_back({.instance = {.service = after.name, .id = std::string(record.id())},
+                               .host = std::string(record.node()),
+                               .since_ms = now_ms_});
     }
 }
 
@@ -204,7 +203,7 @@ void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
 void Picture::apply(const catalog::Publication& publication) {
     pass_time();
     is_connected_ = publication.connected && publication.synced;
-    sites_.apply(publication);
+    sites_.apply(publication, now_ms_);
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
@@ -231,7 +230,8 @@ void Picture::apply(const catalog::Publication& publication) {
     }
     std::erase_if(departures_, [this](const Departure& one) {
         const auto host = hosts_.find(one.host);
-        return now_ms_ >= one.until_ms || is_registered(one.host, one.instance) ||
+        return !is_in_grace_period(now_ms_, one.since_ms, reboot_lasts_max) ||
+               is_registered(one.host, one.instance) ||
                (host != hosts_.end() && !host->second->record.drain);
     });
 }

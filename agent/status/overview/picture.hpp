@@ -100,7 +100,7 @@ private:
     struct Departure {
         gate::Instance instance;
         std::string host;
-        std::int64_t until_ms = 0;
+        std::int64_t since_ms = 0;
     };
 
     void note_departures(const catalog::ServiceView& before, const catalog::ServiceView& after);

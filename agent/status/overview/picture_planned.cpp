@@ -5,11 +5,13 @@
 #include "agent/discovery/gate/permit.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
 #include "agent/status/overview/excuse.hpp"
+#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/service_sum.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <set>
 #include <string>
@@ -48,13 +50,16 @@ Picture::GoneServices Picture::find_gone() const {
             gone = {0, gone.with_host + 1, *excuse, host.node};
         }
     }
-    for (const auto& [instance, host, until_ms] : departures_) {
+    for (const auto& [instance, host, since_ms] : departures_) {
         // The master's report of an absent host comes first.
         const auto& absent = bulletins_.hosts.absent;
         const bool is_absent =
             !hosts_.contains(host) &&
             std::ranges::find(absent, host, &bulletins::AbsentHost::node) != absent.end();
-        if (is_absent || now_ms_ >= until_ms || planned_.find_host(host) != nullptr) continue;
+        if (is_absent || !is_in_grace_period(now_ms_, since_ms, reboot_lasts_max) ||
+            planned_.find_host(host) != nullptr)
+            continue;
+        const auto until_ms = since_ms + std::chrono::milliseconds(reboot_lasts_max).count();
         auto& gone = all[fold_case(instance.service)];
         gone = {0, gone.with_host + 1, {"an instance has left a drained host", until_ms}, host};
     }

@@ -105,9 +105,12 @@ void note_age(Expectation& record, Instances::Range instances, std::int64_t now_
             if (registered_ms > 0) record.since_ms = std::min(record.since_ms, registered_ms);
         }
     }
+    const auto lives = [](const auto& one) { return one.health != Health::critical; };
+    if (record.since_ms > now_ms && std::any_of(instances.begin(), instances.end(), lives))
+        record.since_ms = now_ms;  // The clock may have stepped back.
     record.is_established =
         !is_ephemeral && std::any_of(instances.begin(), instances.end(), [&](const auto& one) {
-            const auto until_ms = one.health == Health::critical ? one.since_ms : now_ms;
+            const auto until_ms = lives(one) ? now_ms : std::min(one.since_ms, now_ms);
             return std::chrono::milliseconds(until_ms - record.since_ms) >= established_after;
         });
 }

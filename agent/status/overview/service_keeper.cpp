@@ -2,6 +2,7 @@
 #include "agent/status/overview/service_keeper.hpp"
 
 #include "agent/discovery/sinks/sink_reports.hpp"
+#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/service_sightings.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
@@ -11,6 +12,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <chrono>
 #include <optional>
 #include <set>
 #include <utility>
@@ -167,7 +169,7 @@ std::optional<SeenService> ServiceKeeper::State::look(const Term& now,
     const auto now_ms = options.clock_ms();
     if (seen.end) {
         const bool is_open = seen.end->loss.empty() && !now.is_stopping &&
-                             now_ms - seen.end->at_ms < failure_reported_within.count();
+                             is_in_grace_period(now_ms, seen.end->at_ms, failure_reported_within);
         return is_open ? std::nullopt : std::optional(std::move(seen));
     }
     if (!stored && !seen.sink.empty() &&

@@ -31,7 +31,8 @@ void ServiceSightings::apply(const catalog::Publication& publication, std::int64
         else
             nodes_.erase(change.before->record.name);
     }
-    if (std::chrono::milliseconds(now_ms - pruned_ms_) >= std::chrono::minutes(1)) {
+    if (std::chrono::abs(std::chrono::milliseconds(now_ms - pruned_ms_)) >=
+        std::chrono::minutes(1)) {
         pruned_ms_ = now_ms;
         const auto is_old = [now_ms](const auto& one) {
             return std::chrono::milliseconds(now_ms - one.second.at_ms) > ends_kept;

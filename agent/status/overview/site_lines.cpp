@@ -4,11 +4,13 @@
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/failover/exclusive.hpp"
 #include "agent/discovery/failover/harm.hpp"
+#include "agent/status/overview/grace_period.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <set>
 #include <utility>
@@ -146,10 +148,23 @@ void describe_failover(const failover::Failover& failover, Line& line) {
 
 }  // namespace
 
-void SiteLines::apply(const catalog::Publication& publication) {
-    sites_ = publication.sites;
+void SiteLines::apply(const catalog::Publication& publication, std::int64_t now_ms) {
+    if (std::exchange(sites_, publication.sites) != publication.sites) note_moves(now_ms);
     has_all_services_ = publication.directory == nullptr;
     failovers_.apply(publication);
+}
+
+// The time of a choice may lie in the future: it is by another site's clock, and later than all
+// earlier choices.
+void SiteLines::note_moves(std::int64_t now_ms) {
+    auto earlier = std::exchange(moves_began_ms_, {});
+    if (!sites_) return;
+    for (const auto& rule : sites_->rules) {
+        if (!rule.active || !rule.active->is_moving()) continue;
+        const Choice choice(rule.active->service, rule.active->at_ms);
+        moves_began_ms_.insert(earlier.extract(choice));
+        moves_began_ms_.try_emplace(choice, std::min(rule.active->at_ms, now_ms));
+    }
 }
 
 bool SiteLines::is_stood_in_for(const Line& line) const {
@@ -204,9 +219,10 @@ void SiteLines::add_outage(const sites::ActiveSite& active,
         const bool is_stuck = !silent.empty() && !active.is_forced;
         if (is_stuck) why += fmt::format(", and the move waits for {}", fmt::join(silent, ", "));
         line = rule_line(std::move(line), "move_unfinished", std::move(why), active);
-        line.since_ms = active.at_ms;
-        const auto due_ms = active.at_ms + active.pause_ms + move_lasts_ms;
-        if (!is_stuck && now_ms < due_ms) line.until_ms = due_ms;
+        line.since_ms = moves_began_ms_.at({active.service, active.at_ms});
+        const std::chrono::milliseconds lasts(active.pause_ms + move_lasts_ms);
+        if (!is_stuck && is_in_grace_period(now_ms, line.since_ms, lasts))
+            line.until_ms = line.since_ms + lasts.count();
     } else {
         const auto defect = failover::find_defect(active.site, service.get(), *sites_);
         // A drained site still answers with its own instances.

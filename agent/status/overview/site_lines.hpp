@@ -12,11 +12,14 @@
 #include "agent/status/overview/overview.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace agent::overview {
 
@@ -26,7 +29,7 @@ public:
     // `is_under_way` is set if planned work has removed instances.
     using FindService = std::function<std::optional<Line>(const std::string&)>;
 
-    void apply(const catalog::Publication& publication);
+    void apply(const catalog::Publication& publication, std::int64_t now_ms);
 
     // Whether these lines tell if clients get answers for a service that this site lacks.
     [[nodiscard]] bool judges(std::string_view service) const;
@@ -43,6 +46,9 @@ public:
     void add_sites(bool sees_all_services, Overview& to) const;
 
 private:
+    using Choice = std::pair<std::string, std::int64_t>;  // the service, and ActiveSite::at_ms
+
+    void note_moves(std::int64_t now_ms);
     [[nodiscard]] bool is_stood_in_for(const Line& line) const;
     // `line`: that of the service.
     void
@@ -53,6 +59,7 @@ private:
 
     std::shared_ptr<const sites::Sites> sites_;
     failover::Failovers failovers_;
+    std::map<Choice, std::int64_t> moves_began_ms_;
     bool has_all_services_ = true;  // false: the agent follows only a part
 };
 

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdint>
+
 namespace agent::overview {
 namespace {
 
@@ -26,7 +28,8 @@ protected:
     const expectations::Expectation lost{
         .since_ms = 1, .is_established = true, .host = "a", .ended_ms = 9, .loss = "lost"};
     const support::Instance well{support::make_node("a", "10.0.0.1")};
-    Picture picture{{}};
+    std::int64_t now_ms = 0;
+    Picture picture{{}, [this] { return now_ms; }};
 };
 
 TEST_F(MissedServicesTest, a_service_is_missed_until_an_instance_is_back) {
@@ -64,6 +67,10 @@ TEST_F(MissedServicesTest, an_instance_that_leaves_a_drained_host_counts_until_t
     serve("web", {well, show_host(drained)});
     serve("web", {well});
     EXPECT_TRUE(picture.look().is_well());
+
+    now_ms -= 3'600'000;
+    EXPECT_FALSE(picture.look().is_well()) << "the clock has stepped back";
+    now_ms += 3'600'000;
 
     const auto back = show_host({});
     EXPECT_FALSE(picture.look().is_well());

@@ -112,6 +112,17 @@ TEST_F(MissingRolesTest, a_clock_that_steps_back_does_not_prolong_the_time_after
     EXPECT_EQ(picture.look().wrong.size(), 1U);
 }
 
+TEST_F(MissingRolesTest, a_role_may_still_move_after_the_clock_has_stepped_back) {
+    const auto show_from_future = [this](const support::Instance& instance) {
+        auto view = *db({instance});
+        support::edit(view)->at(0).since_ms = now_ms + 3'600'000;
+        return show(std::make_shared<const catalog::ServiceView>(view));
+    };
+    show_from_future(primary);
+
+    EXPECT_EQ(show_from_future(replica).on_purpose.at(0).until_ms, now_ms + 5000);
+}
+
 TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one_never) {
     show(db({primary, replica}));
     primary.health = Health::critical;

@@ -73,6 +73,17 @@ TEST_F(ServiceBook, the_loss_of_an_ephemeral_service_is_a_notice_unless_it_has_a
     EXPECT_EQ(state(), "missed");
 }
 
+TEST_F(ServiceBook, a_service_becomes_established_although_the_clock_steps_back) {
+    for (const auto health : {Health::critical, Health::passing}) {
+        wait(std::chrono::hours(2));
+        see({{.host = "a", .health = health}});
+        wait(std::chrono::hours(-1));
+        wait(established_after);
+        end("its host was lost");
+        EXPECT_EQ(state(), health == Health::passing ? "missed" : "notice");
+    }
+}
+
 TEST_F(ServiceBook, a_lost_service_is_missed_for_72_hours) {
     see({{"a"}});
     wait(established_after);

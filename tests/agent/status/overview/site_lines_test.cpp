@@ -66,7 +66,7 @@ TEST_F(SiteLinesTest, a_move_that_nobody_finishes_becomes_wrong) {
     const std::int64_t now_ms = 1000;
     const auto look_then = [&](std::int64_t at_ms) {
         SiteLines lines;
-        lines.apply(publish({Health::passing}));
+        lines.apply(publish({Health::passing}), now_ms);
         Overview overview;
         lines.add_exclusive([](const auto& name) { return Line{.name = name}; }, at_ms, overview);
         return overview;
@@ -77,6 +77,23 @@ TEST_F(SiteLinesTest, a_move_that_nobody_finishes_becomes_wrong) {
 
     EXPECT_EQ(told(look_then(now_ms).on_purpose), Told{"web move_unfinished"});
     EXPECT_EQ(told(look_then(now_ms + 30'000).wrong), Told{"web move_unfinished"});
+    EXPECT_EQ(told(look_then(now_ms - 30'000).wrong), Told{"web move_unfinished"});
+}
+
+TEST_F(SiteLinesTest, a_move_whose_time_lies_in_the_future_counts_from_when_it_is_seen) {
+    rule() = {
+        "web", 1, {"west", "east"}, sites::ActiveSite{"web", "west", 3'600'000, "west", 1500}};
+    for (auto* const site : {&west(), &north()})
+        site->record.report = {.choices = {rule().active.value()}};
+    std::int64_t now_ms = 1000;
+    Picture timed{{}, [&now_ms] { return now_ms; }};
+
+    timed.apply(publish({Health::passing}));
+    EXPECT_TRUE(told(timed.look().on_purpose).contains("web move_unfinished"));
+
+    now_ms += 30'000;
+    timed.apply(publish({Health::passing}));
+    EXPECT_TRUE(told(timed.look().wrong).contains("web move_unfinished"));
 }
 
 TEST_F(SiteLinesTest, a_service_that_another_site_stands_in_for_is_wrong_but_not_down) {
@@ -127,7 +144,7 @@ TEST_F(SiteLinesTest, the_spellings_of_a_name_are_one_service) {
 
 TEST_F(SiteLinesTest, a_service_that_planned_work_has_removed_is_well_while_a_site_stands_in) {
     SiteLines lines;
-    lines.apply(publish({}));
+    lines.apply(publish({}), 0);
     Overview overview;
     overview.on_purpose = {{.subject = Subject::service, .name = "web", .level = Level::down}};
 
