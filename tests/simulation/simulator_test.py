@@ -137,6 +137,13 @@ class Mended(unittest.TestCase):
             with self.subTest(source):
                 self.assert_holds(make(("source_empty", 1, 25, 0), features=[source]), "problem source_shrunk")
 
+    def test_instances_are_held_although_the_clock_steps_back_before_and_forward_during_the_hold(self):
+        with mock.patch.dict(KINDS, script=lambda turn: faults.step_clock(turn, turn.site, -3600)):
+            for source in ("containers", "kubernetes", "consul"):
+                with self.subTest(source):
+                    plan = make(("script", 1, 30, 0), ("source_empty", 10, 50, 0), sites=((1, 1),), features=[source])
+                    self.assert_holds(plan, "problem source_shrunk")
+
     def test_an_engine_that_loses_its_data_just_after_the_agent_has_connected_takes_no_container_away(self):
         plan = make(("agent_killed", 1, 1, 0), ("source_empty", 3, 45, 0), sites=((1, 1),), features=["containers"])
         self.assert_holds(plan, "problem source_shrunk")
@@ -477,6 +484,31 @@ class Mended(unittest.TestCase):
 
     def test_no_host_is_wrong_when_all_clocks_step(self):
         self.assert_told(self.assert_script_holds(lambda turn: faults.step_clock(turn, turn.site, 3600), 40), "clock", times=1)
+
+    def test_the_drain_of_a_site_keeps_its_length_when_the_clocks_step(self):
+        async def script(turn):
+            async def compare(is_drained):
+                known = (await other.hosts[0].read("/v1/roster/sites"))["Sites"]
+                turn.world.compare("the drain", any(each["DrainsItself"] for each in known), is_drained)
+
+            other, = turn.site.links
+            spawn = turn.world.simulator.spawn
+            running = [spawn(sites.drain_site_for_a_time(turn))]  # for 65 s
+            await asyncio.sleep(13)
+            if is_cut:
+                running.append(spawn(sites.hold_wan_rules(turn, faults.both_ways(turn.site.hosts, other.hosts))))
+                turn.site = other  # It ends the drain by its own clock.
+            await asyncio.sleep(37)
+            running.append(spawn(faults.step_clock(turn, turn.site, seconds)))
+            await asyncio.sleep(10)
+            await compare(True)
+            await asyncio.sleep(10)
+            await compare(False)
+            await asyncio.gather(*running)
+
+        for seconds, is_cut in itertools.product((3600, -3600), (False, True)):
+            with self.subTest(seconds=seconds, is_cut=is_cut), mock.patch.dict(KINDS, script=script):
+                self.assert_holds(make(("script", 1, 60, 0), sites=((1, 1), (1, 1)), features=["failover"]))
 
     def test_a_missing_primary_is_a_problem_although_all_clocks_step_back(self):
         async def script(turn):

@@ -5,6 +5,12 @@
 #include "coord/recipe/update_znode.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <cstdlib>
+#include <limits>
+#include <optional>
+#include <string>
 #include <utility>
 
 namespace agent::failover {
@@ -14,6 +20,7 @@ using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds between_requests{100};
 constexpr std::chrono::seconds read_back_within{5};
+constexpr std::int64_t clock_step_min_ms = 2000;
 
 Confirmation sort_sites(const sites::Sites* sites, coord::Zxid asked) {
     Confirmation found;
@@ -28,10 +35,6 @@ Confirmation sort_sites(const sites::Sites* sites, coord::Zxid asked) {
                 .push_back(site.name);
     }
     return found;
-}
-
-bool has_run_out(const std::optional<Drain>& drain, std::int64_t now_ms) {
-    return drain && drain->until_ms != 0 && drain->until_ms <= now_ms;
 }
 
 std::optional<sites::ActiveSite> find_stored_choice(const std::string& service,
@@ -102,6 +105,7 @@ void SiteStore::end() {
     ending_.stop();
     following_.stop();
     pauses_.clear();
+    seen_drains_.clear();
 }
 
 // ---- rules and drains
@@ -137,22 +141,48 @@ coord::Task<bool> SiteStore::catch_up() {
     co_return read.has_value();
 }
 
-// While a drain has an end, it looks each second: the clock may step, and a removal may fail.
+// Returns how far the clock has stepped since this master first saw the site's drain with this end.
+std::int64_t SiteStore::measure_step(const std::string& site, std::int64_t until_ms) {
+    const auto offset_ms = options_.clock_offset_ms();
+    auto& seen = seen_drains_[site];
+    if (seen.until_ms != until_ms) seen = {.until_ms = until_ms, .clock_offset_ms = offset_ms};
+    const auto step_ms = offset_ms - seen.clock_offset_ms;
+    return std::abs(step_ms) < clock_step_min_ms ? 0 : step_ms;
+}
+
+// While a drain has an end, it looks each second: the clock may step, and a write may fail.
 coord::Task<void> SiteStore::end_drains(coord::Loop::Run run) {
     const auto known = catalog_.sites();
     if (!known) co_return;
+    std::erase_if(seen_drains_, [&known](const auto& one) {
+        const auto* const site = known->find(one.first);
+        return site == nullptr || !site->drain;
+    });
     for (const auto& site : known->all) {
         if (run.has_ended() || !site.drain || site.drain->until_ms == 0) continue;
         ending_.wake_after(std::chrono::seconds(1));
-        if (!has_run_out(site.drain, options_.clock_ms())) continue;
+        const auto now_ms = options_.clock_ms();
+        if (now_ms == 0) continue;
+        auto drain = *site.drain;
+        const auto step_ms = measure_step(site.name, drain.until_ms);
+        if (step_ms == 0 && now_ms < drain.until_ms) continue;
         // An operator may have extended it meanwhile.
         const auto path = sites::site_path(site.name, sites::drain_child);
         const auto read = co_await client_.get_data(path);
-        if (run.has_ended() || !read ||
-            !has_run_out(sites::decode_drain(read->data).value, options_.clock_ms()))
+        if (run.has_ended() || !read || sites::decode_drain(read->data).value != drain) continue;
+        // If the clock was wrong before the step, no more than the drain's whole length is left.
+        const auto left_ms =
+            drain.until_ms - (step_ms == 0 ? now_ms : std::max(now_ms - step_ms, read->stat.mtime));
+        if (left_ms <= 0) {
+            coord::Op remove = coord::RemoveOp{path, read->stat.version};
+            static_cast<void>(co_await commit_one(client_, remove, options_.note_end(site.name)));
             continue;
-        coord::Op remove = coord::RemoveOp{path, read->stat.version};
-        static_cast<void>(co_await commit_one(client_, remove, options_.note_end(site.name)));
+        }
+        drain.until_ms =
+            now_ms + std::min(left_ms, std::numeric_limits<std::int64_t>::max() - now_ms);
+        const coord::Op move_end =
+            coord::SetDataOp{path, sites::encode_drain(drain), read->stat.version};
+        static_cast<void>(co_await commit_one(client_, move_end, std::nullopt));
     }
 }
 

@@ -42,6 +42,8 @@ bool has_other_sites(const sites::Sites* sites);
 
 struct SiteStoreOptions {
     std::function<std::int64_t()> clock_ms = {};  // the core's; 0: it is not known yet
+    // That clock less the time since the boot. It changes only when the clock steps.
+    std::function<std::int64_t()> clock_offset_ms = [] { return 0; };
     std::function<coord::Note(const std::string& site)> note_end = {};  // of a drain
     std::function<coord::Note(const sites::ActiveSite& active)> note_choice = {};
 };
@@ -72,8 +74,13 @@ public:
 
 private:
     using Request = coord::Awaited<coord::Result<coord::Zxid>>;
+    struct SeenDrain {
+        std::int64_t until_ms = 0;
+        std::int64_t clock_offset_ms = 0;
+    };
 
     coord::Task<void> answer_request();
+    std::int64_t measure_step(const std::string& site, std::int64_t until_ms);
     coord::Task<void> end_drains(coord::Loop::Run run);
     coord::Task<void> follow_choices(coord::Loop::Run run);
     std::optional<sites::ActiveSite> finish_move(const sites::ActiveSite& active,
@@ -86,6 +93,7 @@ private:
     const std::shared_ptr<coord::Condition> sites_changed_ = std::make_shared<coord::Condition>();
     // By service: a move that all sites have begun, and the end of its pause.
     std::map<std::string, std::pair<sites::ActiveSite, coord::Loop::Time>> pauses_;
+    std::map<std::string, SeenDrain> seen_drains_;  // by site
     coord::Loop following_{client_.io(), "exclusive rules", {}, [this](const auto& run) {
                                return follow_choices(run);
                            }};

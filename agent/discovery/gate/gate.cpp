@@ -42,7 +42,8 @@ struct Gate::State {
         : client(its_client),
           catalog(its_catalog),
           options(std::move(given)),
-          own(std::make_shared<OwnPermits>(client, options.node, options.clock_ms)),
+          own(std::make_shared<OwnPermits>(
+              client, options.node, options.clock_ms, options.clock_offset_ms)),
           random(std::hash<std::string>()(options.node)),
           mirror(
               {[](const auto& host, const auto& znode) { return decode_permits(host, znode.data); },

@@ -44,6 +44,8 @@ struct Request {
 struct GateOptions {
     std::string node;
     std::function<std::int64_t()> clock_ms;  // the core's
+    // That clock less the time since the boot. It changes only when the clock steps.
+    std::function<std::int64_t()> clock_offset_ms = [] { return 0; };
     // Whether this host knows that its instance does not serve. The catalog may not know it yet.
     std::function<bool(const std::string& id)> is_down = [](const auto&) { return false; };
     // Under which spellings the service has a record of what is expected, as far as this host knows.

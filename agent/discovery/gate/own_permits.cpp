@@ -3,12 +3,18 @@
 #include "coord/recipe/update_znode.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <cstdlib>
+#include <functional>
 #include <utility>
 
 namespace agent::gate {
 namespace {
 
 constexpr std::chrono::seconds rewrite_after{1};
+constexpr std::chrono::seconds clock_checked_every{1};
+constexpr std::int64_t clock_step_min_ms = 2000;
 
 auto find_holder(std::vector<Permit>& permits, const std::string& holder) {
     return std::find_if(permits.begin(), permits.end(), [&holder](const auto& permit) {
@@ -37,10 +43,12 @@ HostPermits with_permit(HostPermits held, Permit permit) {
 
 OwnPermits::OwnPermits(coord::Client& client,
                        std::string node,
-                       std::function<std::int64_t()> clock_ms)
+                       std::function<std::int64_t()> clock_ms,
+                       std::function<std::int64_t()> clock_offset_ms)
     : client_(client),
       path_(permits_path(node)),
       clock_ms_(std::move(clock_ms)),
+      clock_offset_ms_(std::move(clock_offset_ms)),
       held_{std::move(node)},
       mutex_(client.io()),
       retry_(client.io()) {
@@ -48,11 +56,15 @@ OwnPermits::OwnPermits(coord::Client& client,
 }
 
 coord::Task<coord::Error> OwnPermits::add_if(Permit permit, std::int32_t parent_version) {
+    follow_clock();
+    const auto offset_ms = followed_offset_ms_;
     const auto lock = co_await mutex_.lock();
     auto error = co_await look();
     if (!error) error = co_await write(with_permit(held_, permit), parent_version);
     if (!error) {
+        permit.until_ms += followed_offset_ms_ - offset_ms;
         held_ = with_permit(std::move(held_), std::move(permit));
+        if (followed_offset_ms_ != offset_ms) write_soon();
         await_deadline();
     } else if (!coord::is_conflict(error)) {
         write_soon();  // It may be in the tree all the same.
@@ -62,6 +74,7 @@ coord::Task<coord::Error> OwnPermits::add_if(Permit permit, std::int32_t parent_
 
 void OwnPermits::add(Permit permit) {
     if (!has_room(permit)) return;
+    follow_clock();
     held_ = with_permit(std::move(held_), std::move(permit));
     write_soon();
 }
@@ -69,6 +82,7 @@ void OwnPermits::add(Permit permit) {
 bool OwnPermits::renew(const std::string& holder, std::int64_t until_ms) {
     const auto found = find_holder(held_.permits, holder);
     if (found == held_.permits.end()) return false;
+    follow_clock();
     found->until_ms = until_ms;
     write_soon();
     return true;
@@ -191,12 +205,23 @@ coord::Task<coord::Error> OwnPermits::write(HostPermits next,
     co_return error;
 }
 
+// Moves the deadlines by each step of the clock. Call it before a new deadline is stored.
+void OwnPermits::follow_clock() {
+    const auto step_ms = clock_offset_ms_() - followed_offset_ms_;
+    if (std::abs(step_ms) < clock_step_min_ms) return;
+    followed_offset_ms_ += step_ms;
+    for (auto& permit : held_.permits) permit.until_ms += step_ms;
+    if (!held_.permits.empty()) write_soon();
+}
+
 void OwnPermits::await_deadline() {
+    if (!held_.permits.empty()) expiring_.wake_after(clock_checked_every);
     for (const auto& permit : held_.permits)
         expiring_.wake_after(std::chrono::milliseconds(permit.until_ms - clock_ms_()));
 }
 
 void OwnPermits::expire() {
+    follow_clock();
     const auto is_over = [now_ms = clock_ms_()](const auto& one) { return one.until_ms <= now_ms; };
     if (std::erase_if(held_.permits, is_over) > 0) return write_soon();
     await_deadline();

@@ -4,7 +4,8 @@
 // Fed by:  Gate; the znode that an earlier process of the agent has left.
 // Thread:  the Client's.
 // Holds:   each write that adds a permit raises the version of the parent, so a host that has read
-//          all permits notices when it comes second. A permit ends at its deadline.
+//          all permits notices when it comes second. A permit ends at its deadline, and keeps its
+//          length if the clock steps.
 // Fails:   add_if() returns the client's error. Other changes of the znode are retried.
 
 #include "agent/base/host/async_mutex.hpp"
@@ -29,7 +30,10 @@ inline constexpr std::chrono::seconds inherited_lasts{15};
 
 class OwnPermits : public std::enable_shared_from_this<OwnPermits> {
 public:
-    OwnPermits(coord::Client& client, std::string node, std::function<std::int64_t()> clock_ms);
+    OwnPermits(coord::Client& client,
+               std::string node,
+               std::function<std::int64_t()> clock_ms,
+               std::function<std::int64_t()> clock_offset_ms);
 
     // Adds it if the parent still has this version. Fails with a conflict if not.
     coord::Task<coord::Error> add_if(Permit permit, std::int32_t parent_version);
@@ -50,14 +54,17 @@ private:
     coord::Task<coord::Error> look();
     void inherit(std::string_view znode);
     coord::Task<coord::Error> write(HostPermits next, std::optional<std::int32_t> parent_version);
+    void follow_clock();
     void await_deadline();
     void expire();
 
     coord::Client& client_;
     const std::string path_;
     const std::function<std::int64_t()> clock_ms_;
+    const std::function<std::int64_t()> clock_offset_ms_;  // see GateOptions
     HostPermits held_;
-    host::AsyncMutex mutex_;  // one write at a time
+    std::int64_t followed_offset_ms_ = 0;  // with which those deadlines agree
+    host::AsyncMutex mutex_;               // one write at a time
     boost::asio::steady_timer retry_;
     std::optional<coord::SessionId> owner_;  // of the znode; 0: persistent; nothing: there is none
     bool knows_owner_ = false;

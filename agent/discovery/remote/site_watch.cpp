@@ -78,14 +78,16 @@ const sites::SiteRecord& SiteWatch::decide(TimePoint now, std::int64_t now_ms) {
             return one.at_ms > now_ms + choice_ahead_max_ms;
         });
     auto& until_ms = record_.draining_until_ms;
-    if (const auto end = std::exchange(drain_end_, std::nullopt)) {
+    if (drain_end_) {
         const auto told_ms =
-            now_ms + std::chrono::duration_cast<std::chrono::milliseconds>(*end - now).count();
+            now_ms +
+            std::chrono::duration_cast<std::chrono::milliseconds>(*drain_end_ - now).count();
         if (std::abs(told_ms - until_ms) > drain_end_error_ms) until_ms = told_ms;
     }
     if (record_.state != SiteState::linked && until_ms != 0 && until_ms <= now_ms) {
         record_.is_draining = false;
         until_ms = 0;
+        drain_end_.reset();
     }
     return record_;
 }

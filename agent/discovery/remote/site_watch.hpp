@@ -48,7 +48,7 @@ private:
     sites::SiteRecord record_;
     PortEvidence ports_;
     std::string why_;
-    std::optional<TimePoint> drain_end_;  // as told since the last decision
+    std::optional<TimePoint> drain_end_;  // as last told
     std::optional<TimePoint> current_at_;
     TimePoint steady_at_;
     std::optional<TimePoint> round_at_;

@@ -20,7 +20,11 @@ std::int64_t steady_ms() {
 struct GateHost {
     GateHost(boost::asio::io_context& io, const coord::RunningCore& core, const std::string& node)
         : client(io, {.connect = "127.0.0.1:" + std::to_string(core.port()), .resume = {}}),
-          gate(client, catalog, {node, steady_ms}) {
+          gate(client,
+               catalog,
+               {node,
+                [this] { return steady_ms() + clock_step_ms; },
+                [this] { return clock_step_ms; }}) {
         client.on_state([this](auto state) { gate.on_session_state(state); });
         gate.subscribe([this](const auto& now) { planned = now; });
         catalog.start();
@@ -44,6 +48,7 @@ struct GateHost {
         client.abandon();
     }
 
+    std::int64_t clock_step_ms = 0;
     coord::Client client;
     catalog::Catalog catalog{client};
     Gate gate;
@@ -152,6 +157,18 @@ TEST_F(Gates, a_permit_ends_with_its_release_its_deadline_or_its_session) {
     run_task(io, first.client.close(std::chrono::seconds(5)));
     EXPECT_TRUE(is_soon_out("host/1", false));
     EXPECT_EQ(take(second), Answer::go);
+}
+
+TEST_F(Gates, a_permit_keeps_its_length_when_the_clock_steps) {
+    ASSERT_EQ(take(first), Answer::go);
+    ASSERT_TRUE(is_soon_out("host/1", true));
+    const auto read_deadline = [&] { return second.planned->hosts.at(0)->permits.at(0).until_ms; };
+    const auto until_ms = read_deadline();
+
+    for (const auto step_ms : {86'400'000, 3'600'000}) {
+        first.clock_step_ms = step_ms;
+        EXPECT_TRUE(run_until(io, [&] { return read_deadline() == until_ms + step_ms; }));
+    }
 }
 
 TEST_F(Gates, the_permit_of_a_reboot_outlasts_the_session_and_is_inherited) {

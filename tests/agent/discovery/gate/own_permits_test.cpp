@@ -22,8 +22,8 @@ protected:
     coord::RunningCore core;
     boost::asio::io_context io;
     coord::Client client{io, {.connect = "127.0.0.1:" + std::to_string(core.port()), .resume = {}}};
-    std::shared_ptr<OwnPermits> own =
-        std::make_shared<OwnPermits>(client, "host1", [] { return 0; });
+    std::shared_ptr<OwnPermits> own = std::make_shared<OwnPermits>(
+        client, "host1", [] { return 0; }, [] { return 0; });
 };
 
 TEST_F(OwnPermitsTest, the_earlier_release_sees_repairs_but_never_beyond_the_session) {
