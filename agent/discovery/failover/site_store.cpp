@@ -105,7 +105,6 @@ void SiteStore::end() {
     ending_.stop();
     following_.stop();
     pauses_.clear();
-    seen_drains_.clear();
 }
 
 // ---- rules and drains
@@ -141,7 +140,7 @@ coord::Task<bool> SiteStore::catch_up() {
     co_return read.has_value();
 }
 
-// Returns how far the clock has stepped since this master first saw the site's drain with this end.
+// Returns how far the clock has stepped since this agent first saw the site's drain with this end.
 std::int64_t SiteStore::measure_step(const std::string& site, std::int64_t until_ms) {
     const auto offset_ms = options_.clock_offset_ms();
     auto& seen = seen_drains_[site];

@@ -93,7 +93,7 @@ private:
     const std::shared_ptr<coord::Condition> sites_changed_ = std::make_shared<coord::Condition>();
     // By service: a move that all sites have begun, and the end of its pause.
     std::map<std::string, std::pair<sites::ActiveSite, coord::Loop::Time>> pauses_;
-    std::map<std::string, SeenDrain> seen_drains_;  // by site
+    std::map<std::string, SeenDrain> seen_drains_;  // by site; they outlast a term as master
     coord::Loop following_{client_.io(), "exclusive rules", {}, [this](const auto& run) {
                                return follow_choices(run);
                            }};
