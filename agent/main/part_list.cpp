@@ -214,7 +214,6 @@ void list_readers(const Groups& groups) {
     parts.add(known.consul);
     parts.add(known.bulletins);
     parts.add(known.expectations);
-    if (self.stands_for_master()) parts.add(duties.hosts);
     parts.add(known.dynamic_names);
     parts.make<dns_updates::LeaseReaper>(
         self.environment.io, known.client, self.node.name, [&clock = known.clock] {
@@ -284,7 +283,9 @@ void list_writers(const Groups& groups) {
         parts.make<registry::MemberZnode>(known.client, self.config.member_path, self.node);
     if (is_server) parts.add(duties.links);
     if (may_be_master) parts.add(duties.master);
-    if (may_be_master) parts.add(duties.services);  // It stops while it is still the master.
+    // These two stop while this agent is still the master.
+    if (may_be_master) parts.add(duties.hosts);
+    if (may_be_master) parts.add(duties.services);
     if (is_server) add_stuck_master(self, known);
 }
 

@@ -24,7 +24,7 @@ from guarantees import Settings
 from history import CRASH, Outcome, play
 from plan import FEATURES, Plan, Step
 from search import list_new, list_seeds, plan_seed, shrink, tell_failure
-from steps import KINDS
+from steps import KINDS, Turn
 from world import Instance
 
 PROGRAM = os.environ["FLEET_SIMULATOR"]
@@ -509,6 +509,36 @@ class Mended(unittest.TestCase):
         for seconds, is_cut in itertools.product((3600, -3600), (False, True)):
             with self.subTest(seconds=seconds, is_cut=is_cut), mock.patch.dict(KINDS, script=script):
                 self.assert_holds(make(("script", 1, 60, 0), sites=((1, 1), (1, 1)), features=["failover"]))
+
+    def test_the_drain_of_a_site_outlasts_a_step_while_the_master_is_paused(self):
+        async def script(turn):
+            master = turn.site.servers[0]
+            with turn.world.fault("site", None):
+                turn.site.is_drained = None
+                await master.roster("drain", "--site", "--force", "--until", "30m")
+                await asyncio.gather(faults.agent_paused(turn), faults.step_clock(Turn(turn.world, turn.step._replace(lasts=40)), turn.site, 3600))
+                other, = turn.site.links
+                known = (await other.hosts[0].read("/v1/roster/sites"))["Sites"]
+                turn.world.compare("the drain", any(each["DrainsItself"] for each in known), True)
+
+        with mock.patch.dict(KINDS, script=script):
+            self.assert_holds(make(("script", 1, 12, 0), sites=((1, 1), (1, 1))))
+
+    def test_a_host_that_stops_just_before_the_master_is_not_lost(self):
+        async def script(turn):
+            master, other = turn.site.hosts
+            with faults.host_fault(turn.world, [master, other]):
+                await other.stop_agent(leaves=True)
+                await asyncio.sleep(0.2)
+                await master.stop_agent(leaves=True)
+                master.start_agent()
+                turn.world.touch([master])
+                await turn.hold()
+                overview = await master.read("/v1/roster/overview")
+                turn.world.compare("it was stopped", "agent_stopped" in [line.get("Problem") for line in overview["Wrong"]], True)
+                other.start_agent()
+
+        self.assert_script_holds(script, 15, hosts=2)
 
     def test_a_missing_primary_is_a_problem_although_all_clocks_step_back(self):
         async def script(turn):

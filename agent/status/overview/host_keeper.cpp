@@ -1,16 +1,20 @@
 #include "agent/status/overview/host_keeper.hpp"
 
+#include "agent/base/host/ending.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "agent/base/net/within.hpp"
 #include "agent/discovery/gate/permit.hpp"
 #include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/host_book.hpp"
 #include "agent/status/overview/host_sightings.hpp"
+#include "coord/base/async.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/base/path_component.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/update_znode.hpp"
 
+#include <chrono>
 #include <optional>
 #include <set>
 #include <utility>
@@ -200,6 +204,7 @@ void HostKeeper::State::tell_hosts(Term& now) {
 
 // Returns whether it has written records, and knows their new versions.
 coord::Task<bool> HostKeeper::State::write(TermPtr now) {
+    const auto self = shared_from_this();
     std::vector<std::string> nodes;
     auto ops = now->next_writes(nodes);
     if (ops.empty()) now->unwritten.clear();  // Only records that were never written have gone.
@@ -263,6 +268,15 @@ void HostKeeper::end() {
     if (!term) return;
     term->cache.stop();
     term->namesakes_cache.stop();
+}
+
+coord::Task<void> HostKeeper::stop(host::Ending /*ending*/) {
+    const auto state = state_;
+    const auto now = state->term;
+    if (!now || !now->cache.synced() || !state->sightings.is_synced()) co_return;
+    state->tell_hosts(*now);
+    if (now->unwritten.empty()) co_return;
+    co_await net::within(state->client.io(), std::chrono::seconds(1), "hosts", state->write(now));
 }
 
 coord::Task<HostKeeper::Forgotten> HostKeeper::forget(std::string node) {

@@ -11,6 +11,7 @@
 //          had time to connect before it calls one lost.
 // Fails:   writes that the core refuses are logged, and retried after a second.
 
+#include "agent/base/host/ending.hpp"
 #include "agent/cluster/bulletins/bulletin_store.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "coord/base/async.hpp"
@@ -48,6 +49,9 @@ public:
     // While this agent is the master.
     void begin();
     void end();
+    // Call it before the master resigns. It writes what it has seen, for a second at most: the next
+    // master would take a host that has just stopped for lost.
+    coord::Task<void> stop(host::Ending ending);
 
     enum class Forgotten { done, unknown, refused, failed };
     // Takes an absent host off the list, on any agent of a server. `refused`: this is none. The
