@@ -50,10 +50,11 @@ class Client:
 
     async def run(self) -> None:
         world, host = self.host.world, self.host
+        power_cuts = host.power_cuts
         while True:
             await sleep_until_multiple(world, 1)
-            if not host.is_on or not host.is_member:  # The program starts again afterwards.
-                self.expires = 0
+            if power_cuts != host.power_cuts or not host.is_member:  # The program starts again afterwards.
+                self.expires, power_cuts = 0, host.power_cuts
                 self.hang_up()
             if not host.is_up or not host.is_member:
                 continue

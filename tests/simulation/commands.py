@@ -12,7 +12,7 @@ import fleet
 import truth
 from comparisons import compare_problem, read_addresses
 from faults import has_no_drain, hold_failing_reloads, host_fault, list_site_names, members, programs
-from outage_judge import ANY, COPY_TIME, Reading, Write
+from outage_judge import ANY, COPY_TIME, Fault, Reading, Write
 from simulator import Result
 from steps import Impossible, Turn, step
 from world import Host, Instance
@@ -163,7 +163,10 @@ async def drain_host(turn: Turn) -> None:
         instances = host.instances
         for instance in instances:
             instance.is_taken = True
-        await work_drained(turn, instances, host, "--all")
+        # An exclusive name does not move by itself, so it is wrong even if its last instance is out on purpose.
+        has_ledger = any(name == "ledger" for name, _, _ in host.quiet_services)
+        with turn.world.fault("site", {"ledger"}) if has_ledger else contextlib.nullcontext():
+            await work_drained(turn, instances, host, "--all")
         for instance in instances:
             instance.is_taken = False
 
@@ -209,6 +212,8 @@ async def push(turn: Turn) -> None:
     begun = world.now
     result = await order(turn, host, "files", "push", "web", fleet.write_version(host, turn.step.number), "--batch", "1", "--wait", "2m")
     is_alone = not turn.overlaps_its_kind()
+    if any(instance.service == "web" and instance.host.changed > begun - COPY_TIME for instance in programs(turn)):
+        world.history.faults.append(Fault("returned", world.now, world.now, {"web"}))  # A host that has missed the push is critical while it catches up.
     for instance in programs(turn):
         if result.code == 0 and is_alone and instance.service == "web" and truth.find_recovery(instance.host) < begun and truth.has_core(instance.host):
             file = instance.host.folder / "web.conf"
@@ -278,6 +283,9 @@ async def join(turn: Turn) -> None:
     site, world = turn.site, turn.world
     host = Host(world, site, f"{site.name}{len(site.hosts) + 1}")
     site.hosts.append(host)
+    for fault in world.history.faults:  # What affects all hosts, such as a server's wrong clock, also affects the new one.
+        if fault.event == "host" and fault.ended > world.now and fault.names == {each.node for each in site.hosts[:-1]}:
+            fault.names.add(host.node)
     turn.tell(f"{host.name} joins")
     Instance(host, "web", fleet.PORTS["web"], "http").apply()
     with host_fault(world, [host]):

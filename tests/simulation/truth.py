@@ -232,6 +232,13 @@ def list_source_facts(instances: list[Instance]) -> set[str]:
     return {fact for each in instances if each.source for fact in ["has source", *["only instance of its source"] * each.source.has_lost_only_instance]}
 
 
+def may_overlook_full_core(host: Host) -> bool:
+    """Whether it has a session with a full server, and no setting that makes it write when its programs fail to connect."""
+    is_watching = host.world.has("virtual") or host.world.has("connections")
+    return not is_watching and any(server is not host and server.has_agent and not server.free_bytes and reaches(host, server, CORE_PORT)
+                                   for server in host.site.servers)
+
+
 def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Request:
     """Adds the truth to a request that has failed. `peer` is where it went."""
     world, site = client.world, client.site
@@ -272,7 +279,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
         if living and all(map(may_be_kept_out, living)):
             since += world.plan.settings.time(event, "status") if event == "unreachable" else math.inf if request.way == "connection" else 0
     since = max(since, recovery)
-    if (event == "role" and request.way != "connection"
+    if (event == "role" and request.way != "connection" and target.host.site is site
             and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored))):
         since = target.changed if client is not target.host else since  # Nothing excuses that a host gives back a role which it has seen end.
     is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
@@ -284,6 +291,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     facts |= {"external instances"} if target and any(each.host not in each.host.site.hosts for each in world.instances
                                                      if each.host.site is target.host.site and each.source) else set()
     facts |= list_source_facts(concerned)
+    facts |= {"unaware of a full core"} if may_overlook_full_core(client) else set()
     facts |= {"hurt by a drain"} if is_hurt else set()
     facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
     told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()
@@ -319,7 +327,8 @@ def is_hurt_by_drain(request: Request, client: Host, target: Instance | None, co
     world = client.world
     within_reach = [instance for instance in concerned if reaches(client, instance.host, instance.port)]
     if not target:
-        return any(instance.host.site is not client.site and instance.host.site.is_drained_safely and instance.state == "serving"
+        return any(instance.host.site is not client.site and instance.host.is_member and instance.state == "serving"
+                   and max(instance.changed, instance.host.changed) < instance.host.site.drained_safely
                    and find_age(instance) < world.now and are_linked(client.site, instance.host.site) for instance in within_reach)
     noticed = target.first_missed.get(client, math.inf) + world.plan.settings.time("unreachable", "status")
     return (request.way == "virtual" and find_defect(target, client) == "unreachable"

@@ -40,7 +40,7 @@ class Site:
         self.rules: dict[str, bool | None] = {}  # of failover, by service
         self.has_changed_order = False  # of the rule for solo
         self.is_drained: bool | None = False
-        self.is_drained_safely = False  # The command has not warned.
+        self.drained_safely = -math.inf  # when, if the command has not warned
         self.links_changed = 0.0
         self.restored: list[tuple[float, float]] = []  # the times in which a backup was restored
         self.taken_back: set[tuple[str, ...]] = set()  # the keys that were written after such a backup
@@ -67,6 +67,7 @@ class Host:
         self.upstreams: dict[str, list[tuple[str, int]]] = {}  # of its balancer
         self.quiet_services: list[tuple[str, int, int]] = []  # They have no client and no fault: the name, the port and the listener of each.
         self.has_had_firewall = False  # a machine without an agent, against one of its checkers
+        self.power_cuts = 0
         self.has_balancer = False  # that runs
         self.job_until = 0.0  # Until then, a job may keep all its services out on purpose.
         self.do_programs_fail = False  # those that its agent starts to reload or restart something
@@ -134,6 +135,7 @@ class Host:
 
     def power_off(self) -> None:
         self.is_on = False
+        self.power_cuts += 1
         self.apply()
         self.kill_agent()
         for host, process in self.world.commands:
