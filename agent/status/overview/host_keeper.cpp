@@ -2,7 +2,6 @@
 
 #include "agent/base/host/ending.hpp"
 #include "agent/base/model/field_reader.hpp"
-#include "agent/base/net/within.hpp"
 #include "agent/discovery/gate/permit.hpp"
 #include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/host_book.hpp"
@@ -13,6 +12,8 @@
 #include "coord/base/path_component.hpp"
 #include "coord/recipe/mirror.hpp"
 #include "coord/recipe/update_znode.hpp"
+
+#include <boost/asio/steady_timer.hpp>
 
 #include <chrono>
 #include <optional>
@@ -85,6 +86,7 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
         bulletins::CoreBulletin told_core;
         StuckServers stuck;
         bool is_changed = false;
+        std::optional<boost::asio::steady_timer> stopping;  // cancelled after the last step
         Clock::time_point review_at;   // if nothing changes: hosts are forgotten after some time
         Clock::time_point next_early;  // not looked at again before that, even if a host vanishes
         coord::TreeCache cache;
@@ -153,13 +155,15 @@ std::vector<coord::Op> HostKeeper::State::Term::next_writes(std::vector<std::str
 
 coord::Task<void> HostKeeper::State::work(TermPtr now) {
     const auto self = shared_from_this();
-    co_await tell_core(now);
+    const bool is_last = now->stopping.has_value();
+    if (!is_last) co_await tell_core(now);
     if (term != now || !now->cache.synced() || !sightings.is_synced()) co_return;
     tell_hosts(*now);
     for (int i = 0; i < writes_in_a_row_max && term == now; ++i) {
         const bool has_written = co_await write(now);
         if (!has_written) break;
     }
+    if (is_last && now->stopping) now->stopping->cancel();
     co_await remove_permits(now);
 }
 
@@ -204,7 +208,6 @@ void HostKeeper::State::tell_hosts(Term& now) {
 
 // Returns whether it has written records, and knows their new versions.
 coord::Task<bool> HostKeeper::State::write(TermPtr now) {
-    const auto self = shared_from_this();
     std::vector<std::string> nodes;
     auto ops = now->next_writes(nodes);
     if (ops.empty()) now->unwritten.clear();  // Only records that were never written have gone.
@@ -274,9 +277,10 @@ coord::Task<void> HostKeeper::stop(host::Ending /*ending*/) {
     const auto state = state_;
     const auto now = state->term;
     if (!now || !now->cache.synced() || !state->sightings.is_synced()) co_return;
-    state->tell_hosts(*now);
-    if (now->unwritten.empty()) co_return;
-    co_await net::within(state->client.io(), std::chrono::seconds(1), "hosts", state->write(now));
+    if (!now->is_changed && now->unwritten.empty()) co_return;
+    state->loop.wake();
+    auto& done = now->stopping.emplace(state->client.io(), std::chrono::seconds(1));
+    co_await done.async_wait(coord::use_tuple);
 }
 
 coord::Task<HostKeeper::Forgotten> HostKeeper::forget(std::string node) {
