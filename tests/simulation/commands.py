@@ -164,7 +164,8 @@ async def drain_host(turn: Turn) -> None:
         for instance in instances:
             instance.is_taken = True
         # An exclusive name does not move by itself, so it is wrong even if its last instance is out on purpose.
-        has_ledger = any(name == "ledger" for name, _, _ in host.quiet_services)
+        may_be_active = host.site is turn.world.sites[0] or any(each.kind == "move_exclusive_name" for each in turn.world.plan.steps)
+        has_ledger = may_be_active and any(name == "ledger" for name, _, _ in host.quiet_services)
         with turn.world.fault("site", {"ledger"}) if has_ledger else contextlib.nullcontext():
             await work_drained(turn, instances, host, "--all")
         for instance in instances:

@@ -34,8 +34,8 @@ def list_affected(hosts: Sequence[Host]) -> set[str]:
         names |= {"print", host.site.printer.node} if host.site.printer else set()  # The host may be its only checker.
         if host in host.site.servers:
             names |= {"core", *list_site_names(host.world)}
-        elif not all(truth.are_connected(host.site, other) for other in host.site.links):
-            names |= list_site_names(host.world)  # When the link is back, the other site may hold the instances that it suddenly misses.
+        # When a link is back, a server of the other site may report that it holds the instances which it suddenly misses.
+        names |= {server.node for other in host.site.links if not truth.are_connected(host.site, other) for server in other.servers}
         for source in host.site.sources:
             if host in source.followers or any(instance.source is source for instance in host.instances):
                 names |= source.names

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import math
 import shutil
 
 import fleet
@@ -144,7 +143,8 @@ async def hold_site_drain(turn: Turn) -> None:
     turn.tell(f"somebody drains {site.name}")
     site.is_drained = None
     if (result := await order(turn, console(turn), "drain", "--site", *turn.choose(([], ["--force"])))).code == 0:
-        site.is_drained, site.drained_safely = True, -math.inf if "warning" in result.err else turn.world.now
+        serving = [each for each in turn.world.instances if each.host.site is site and truth.is_expected(each, each.host)]
+        site.is_drained, site.drained_safely = True, [] if "warning" in result.err else serving
         has_moved = site.rules.get("web") and "web" not in result.out and turn.choose((False, True))
         instances = [instance for instance in programs(turn) if has_moved and instance.service == "web" and not instance.is_taken]
         with contextlib.ExitStack() as stack:  # The operator stops what has moved to another site.
@@ -156,7 +156,7 @@ async def hold_site_drain(turn: Turn) -> None:
                 for instance in instances:
                     instance.change(state="serving")
             turn.world.note("stopped in a drained site", site, False)
-    site.is_drained, site.drained_safely = None, -math.inf
+    site.is_drained, site.drained_safely = None, []
     await fleet.persist(lambda: order(turn, fleet.find_console(site), "undrain", "--site"))
     site.is_drained, site.links_changed = False, turn.world.now
 

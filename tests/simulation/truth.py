@@ -235,8 +235,10 @@ def list_source_facts(instances: list[Instance]) -> set[str]:
 def may_overlook_full_core(host: Host) -> bool:
     """Whether it has a session with a full server, and no setting that makes it write when its programs fail to connect."""
     is_watching = host.world.has("virtual") or host.world.has("connections")
-    return not is_watching and any(server is not host and server.has_agent and not server.free_bytes and reaches(host, server, CORE_PORT)
-                                   for server in host.site.servers)
+    reached = [server for server in host.site.servers if server.has_agent and reaches(host, server, CORE_PORT)]
+    has_written = any(each.state == "ended" and each.changed > host.site.halted_since and not each.source for each in host.instances)
+    return (not is_watching and not has_written and len(reached) > len(host.site.servers) // 2
+            and any(server is not host and not server.free_bytes for server in reached))
 
 
 def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Request:
@@ -279,7 +281,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
         if living and all(map(may_be_kept_out, living)):
             since += world.plan.settings.time(event, "status") if event == "unreachable" else math.inf if request.way == "connection" else 0
     since = max(since, recovery)
-    if (event == "role" and request.way != "connection" and target.host.site is site
+    if (event == "role" and request.way != "connection" and (target.host.site is site or find_age(target) > recovery)
             and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored))):
         since = target.changed if client is not target.host else since  # Nothing excuses that a host gives back a role which it has seen end.
     is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
@@ -327,8 +329,7 @@ def is_hurt_by_drain(request: Request, client: Host, target: Instance | None, co
     world = client.world
     within_reach = [instance for instance in concerned if reaches(client, instance.host, instance.port)]
     if not target:
-        return any(instance.host.site is not client.site and instance.host.is_member and instance.state == "serving"
-                   and max(instance.changed, instance.host.changed) < instance.host.site.drained_safely
+        return any(instance.host.site is not client.site and instance in instance.host.site.drained_safely and instance.state == "serving"
                    and find_age(instance) < world.now and are_linked(client.site, instance.host.site) for instance in within_reach)
     noticed = target.first_missed.get(client, math.inf) + world.plan.settings.time("unreachable", "status")
     return (request.way == "virtual" and find_defect(target, client) == "unreachable"

@@ -40,7 +40,7 @@ class Site:
         self.rules: dict[str, bool | None] = {}  # of failover, by service
         self.has_changed_order = False  # of the rule for solo
         self.is_drained: bool | None = False
-        self.drained_safely = -math.inf  # when, if the command has not warned
+        self.drained_safely: list[Instance] = []  # These served when a drain began without a warning.
         self.links_changed = 0.0
         self.restored: list[tuple[float, float]] = []  # the times in which a backup was restored
         self.taken_back: set[tuple[str, ...]] = set()  # the keys that were written after such a backup
