@@ -19,7 +19,11 @@ RepairUser::RepairUser(SimulatedWorld& world,
       record_(record),
       client_(io(), client_options()),
       catalog_(client_),
-      gate_(client_, catalog_, {node, [] { return 0; }, [](const auto&) { return true; }}) {}
+      gate_(client_,
+            catalog_,
+            {.node = node,
+             .clock_ms = [] { return 0; },
+             .is_down = [](const auto&) { return true; }}) {}
 
 void RepairUser::start() {
     client_.on_state([this](SessionState state) { gate_.on_session_state(state); });

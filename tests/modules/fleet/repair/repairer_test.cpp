@@ -18,7 +18,11 @@ constexpr RepairConfig quick_budget{.pause = milliseconds(5), .share_percent = 1
 struct Ward {
     Ward(boost::asio::io_context& io, const std::string& core, const std::string& node)
         : client(io, {.connect = core, .resume = {}}),
-          gate(client, catalog, {node, [] { return 0; }, [](const auto&) { return true; }}),
+          gate(client,
+               catalog,
+               {.node = node,
+                .clock_ms = [] { return 0; },
+                .is_down = [](const auto&) { return true; }}),
           repairer(client, gate, hooks(node), quick_budget) {
         set("active", Health::passing);
         client.on_state([this](auto state) {
