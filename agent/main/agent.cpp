@@ -179,7 +179,12 @@ void Agent::start() {
          known.clock_ms(),
          [&](std::string node) { return registry::retire_host(known.client, std::move(node)); },
          self.core.server_list()});
-    parts_->start();
+    try {
+        parts_->start();
+    } catch (...) {
+        self.disk.join();  // It works for the parts that have started, which are destroyed first.
+        throw;
+    }
 }
 
 void Agent::report_start() const {
