@@ -69,7 +69,7 @@ class JoinedHosts(BareHosts):
             server.start()
             wait_until("all are well", lambda: first.roster("status", fails=None).returncode == 0, 30)
         self.assertEqual(sparing.addresses("queue"), [full.address])
-        wait_until("it knows all services", lambda: "queue" in self.curl(third, "/v1/catalog/services"))
+        third.roster("ready", "--synced", "--wait", "30s")  # Its saved catalog is not enough.
 
         first.kill()
         second.kill()
