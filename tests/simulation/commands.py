@@ -284,7 +284,7 @@ async def join(turn: Turn) -> None:
     site, world = turn.site, turn.world
     host = Host(world, site, f"{site.name}{len(site.hosts) + 1}")
     site.hosts.append(host)
-    for fault in world.history.faults:  # What affects all hosts, such as a server's wrong clock, also affects the new one.
+    for fault in world.history.faults:  # A fault of all hosts, such as a server's wrong clock, also affects the new one.
         if fault.event == "host" and fault.ended > world.now and fault.names == {each.node for each in site.hosts[:-1]}:
             fault.names.add(host.node)
     turn.tell(f"{host.name} joins")
