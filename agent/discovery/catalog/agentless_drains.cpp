@@ -42,9 +42,20 @@ void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
     const auto source = record.service.meta.find(external_source_key);
     if (record.drain && source != record.service.meta.end() && record.drain->by == source->second)
         return;
+    instance.is_drain_assumed = drain.has_value();
     record.drain = std::move(drain);
     instance.record = PackedRecord(record, instance.record.znode());
     if (host != hosts_.end()) instance.since_ms = host->second.modified_ms;
+}
+
+void AgentlessDrains::assume_without_node(InstanceView& instance, bool has_node) {
+    if (instance.is_drain_assumed) {
+        auto record = instance.record.unpack();
+        record.drain.reset();
+        instance.record = PackedRecord(record, instance.record.znode());
+        instance.is_drain_assumed = false;
+    }
+    if (!has_node && !instance.record.drain()) apply(instance, false);
 }
 
 bool AgentlessDrains::has_since(const InstanceView& instance) {

@@ -31,6 +31,9 @@ public:
     // Sets or clears the instance's drain, unless the system that it comes from drains it.
     // `is_changed`: the drains on its host may have changed.
     void apply(InstanceView& instance, bool is_changed);
+    // The znode of a node has the drain of its host. While that znode is unreadable or has not
+    // arrived, the list counts in its place.
+    void assume_without_node(InstanceView& instance, bool has_node);
     // Whether a removed instance was drained. Its host may have had an agent.
     [[nodiscard]] bool has(const PackedRecord& instance);
     // The same, unless the list is older than this view of the instance, as after a restore.

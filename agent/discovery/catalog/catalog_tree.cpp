@@ -403,6 +403,7 @@ InstanceView CatalogTree::as_outdated(const InstanceView& saved) {
     auto instance = as_missing(saved);
     instance.hold = Hold::none;
     drains_.apply(instance, false);
+    instance.is_drain_assumed = false;  // The drain lasts until the znode is read.
     return instance;
 }
 
@@ -625,8 +626,8 @@ void CatalogTree::attach_node(InstanceView& instance) {
     auto node = find_node(instance.record.node());
     if (instance.record.external() && !has_agent(node.get()))
         drains_.apply(instance, changed_drains_.contains(instance.record.node()));
-    else if (!node)  // Its znode may be unreadable, and has the drain of the host.
-        drains_.apply(instance, false);
+    else
+        drains_.assume_without_node(instance, node != nullptr);
     attach(instance, std::move(node));
 }
 

@@ -44,6 +44,7 @@ struct InstanceView {
     bool is_starting : 1 =
         false;                 // its checks have not passed since it came, or since they began anew
     bool is_kept : 1 = false;  // in the answers although it is critical: see Floor
+    bool is_drain_assumed : 1 = false;  // It has the drain only until its host's agent is known.
     CatalogIndex create_index{};
     CatalogIndex modify_index{};
     // When health, maintenance or draining last changed, in milliseconds since 1970. If that was

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <random>
@@ -133,6 +134,41 @@ TEST_F(CatalogTreeTest, drains_what_no_agent_has_registered) {
     settle();
     EXPECT_FALSE(is_draining("web"));
     EXPECT_FALSE(is_draining("db"));
+}
+
+TEST_F(CatalogTreeTest, an_old_drain_ends_in_whichever_order_the_znodes_of_a_returned_host_arrive) {
+    std::string order = "dns";  // drains, node, service
+    do {
+        const auto& host = order;
+        put("/roster/drained/" + host, R"({"host":{"reason":"x"}})");
+        for (const char part : order) {
+            if (part == 'd') put("/roster/drained/" + host, "{}");
+            if (part == 'n') put("/roster/nodes/" + host, R"({"name":")" + host + R"("})");
+            if (part == 's')
+                put("/services/web/a@" + host,
+                    R"({"name":"web","serviceId":"a","node":")" + host + R"("})");
+            settle();
+        }
+    } while (std::ranges::next_permutation(order).found);
+
+    const auto web = tree.find_service("web");
+    ASSERT_EQ(web->instances.size(), 6U);
+    for (const auto& instance : web->instances)
+        EXPECT_FALSE(instance.draining) << instance.record.node();
+}
+
+TEST_F(CatalogTreeTest, an_external_instance_is_undrained_with_its_host_after_a_reboot) {
+    put("/services/db/1@rack", R"({"name":"db","serviceId":"1","node":"rack","external":true})");
+    put("/roster/drained/rack", R"({"host":{"reason":"x"}})");
+    settle();
+    put("/roster/nodes/rack", R"({"name":"rack","drain":{"reason":"x"}})");
+    settle();
+    EXPECT_TRUE(tree.find_service("db")->instances[0].draining);
+
+    put("/roster/drained/rack", "{}");
+    put("/roster/nodes/rack", R"({"name":"rack"})");
+    settle();
+    EXPECT_FALSE(tree.find_service("db")->instances[0].draining);
 }
 
 TEST_F(CatalogTreeTest, has_the_index_of_what_was_published_while_more_is_under_way) {
