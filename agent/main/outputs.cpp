@@ -37,7 +37,9 @@ make_silence_watch(const Identity& self, const Knowledge& known, connections::Cl
         connections::SilenceRules{.node = self.node.name,
                                   .question = catalog::dns_question(config.dns, config.zone),
                                   .close_dead = config.connections.close_dead,
-                                  .problem_after = time_to_drop_a_host(config)},
+                                  .problem_after = time_to_drop_a_host(config),
+                                  .find_corrected = std::bind_front(
+                                      &connections::LocalAnswers::find_corrected, &known.answers)},
         config.connections);
 }
 

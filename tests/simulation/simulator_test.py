@@ -208,6 +208,20 @@ class Mended(unittest.TestCase):
             self.assert_holds(make(("script", 1, 45, FULL), sites=((3, 3),), features=["invited"]), "problem disk_full")
         self.assertEqual(answers, [False])
 
+    def test_without_the_core_an_own_instance_that_recovers_ends_the_connections_to_a_dead_host(self):
+        async def script(turn):
+            server, agent = turn.site.hosts
+            own, = (each for each in find_instances(turn, "api") if each.host is agent)
+            with turn.world.fault("returned", {"api"}):
+                own.change(state="ended")
+                await asyncio.sleep(10)
+                outage = turn.world.simulator.spawn(faults.cut_power(turn, [server]))
+                await asyncio.sleep(3)
+                own.change(state="serving")
+                await outage
+
+        self.assert_script_holds(script, 70, hosts=2, features=["connections"])
+
     def play_beside_a_full_core(self, script):
         """The disk of the only server is full from 5 s to 60 s after the script's start."""
         with mock.patch.dict(KINDS, script=script), mock.patch("faults.members", lambda turn: turn.site.servers):

@@ -126,7 +126,8 @@ std::string AnsweredEndpoints::node_at(const host::Endpoint& endpoint) const {
 }
 
 bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
-                                   const std::set<host::Endpoint>& silent) const {
+                                   const std::set<host::Endpoint>& silent,
+                                   const FindCorrected& find_corrected) const {
     // Programs may use only a named port, so its silence counts for the whole instance.
     const auto fails = [&](const host::Endpoint& one) {
         return one == endpoint || silent.contains(one);
@@ -143,7 +144,9 @@ bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
             std::ranges::any_of(catalog::select(*service->view, question_), serves))
             return true;
         if (service->abroad.replaces_home) return false;
-        return std::ranges::any_of(service->view->instances, [&](const auto& instance) {
+        const auto* corrected = find_corrected ? find_corrected(service->view->name) : nullptr;
+        const auto& view = corrected != nullptr ? *corrected : *service->view;
+        return std::ranges::any_of(view.instances, [&](const auto& instance) {
             return is_in(&instance, service->is_open()) && answers(instance);
         });
     });

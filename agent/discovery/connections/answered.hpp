@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -22,6 +23,9 @@ namespace agent::connections {
 
 class AnsweredEndpoints {
 public:
+    // Returns the service as this host answers it without the core; null if that is the catalog's.
+    using FindCorrected = std::function<const catalog::ServiceView*(const std::string& name)>;
+
     explicit AnsweredEndpoints(catalog::Question question) : question_(std::move(question)) {}
 
     // Takes the state of a service; null: it was removed. Returns its endpoints that are no longer
@@ -38,7 +42,8 @@ public:
     [[nodiscard]] std::string node_at(const host::Endpoint& endpoint) const;
     // Whether each service at the endpoint has an instance in its answers that is not `silent`.
     [[nodiscard]] bool has_others(const host::Endpoint& endpoint,
-                                  const std::set<host::Endpoint>& silent) const;
+                                  const std::set<host::Endpoint>& silent,
+                                  const FindCorrected& find_corrected = {}) const;
 
 private:
     // The instances of other sites in the answers of a service.

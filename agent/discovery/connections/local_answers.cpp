@@ -198,6 +198,11 @@ catalog::Publication LocalAnswers::correct_all(catalog::Publication everything) 
     return everything;
 }
 
+const catalog::ServiceView* LocalAnswers::find_corrected(const std::string& name) const {
+    const auto found = shown_.find(name);
+    return found == shown_.end() ? nullptr : found->second.get();
+}
+
 void LocalAnswers::set_own(const std::string& service,
                            const std::string& id,
                            std::optional<InstanceView> instance) {

@@ -57,6 +57,8 @@ public:
     Shown take_changes();
 
     [[nodiscard]] bool shows_catalog() const { return shown_.empty(); }
+    // Returns null if the service is shown as the catalog has it.
+    [[nodiscard]] const catalog::ServiceView* find_corrected(const std::string& name) const;
 
 private:
     using Own = std::map<std::string, std::optional<catalog::InstanceView>>;  // by id

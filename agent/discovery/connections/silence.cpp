@@ -112,7 +112,9 @@ Silence::Steps Silence::judge(const Look& look) {
     }
     // Only now: all instances of a service may have become silent in this look.
     std::erase_if(steps.to_close, [this](const auto& dead) {
-        return !answered_.has_others(dead.first, unreachable_);
+        auto& was_last = suspects_.at(dead.first).was_last;
+        was_last = !answered_.has_others(dead.first, unreachable_, rules_.find_corrected);
+        return was_last;
     });
     return steps;
 }
@@ -195,7 +197,8 @@ void Silence::conclude(const host::Endpoint& to, Suspect& suspect, const Look& l
     if (!is_dead) return;
     leave_out(to, suspect, false, look.at);
     // Sockets that survive a request are spared ones, so further requests become rare.
-    const bool is_worth_asking = peer.retransmits || std::has_single_bit(suspect.deaths);
+    const bool is_worth_asking =
+        peer.retransmits || suspect.was_last || std::has_single_bit(suspect.deaths);
     if (rules_.close_dead && is_worth_asking && (peer.is_connected || look.has_containers))
         steps.to_close[to] = suspect.tested;
 }

@@ -32,6 +32,7 @@ struct SilenceRules {
     bool close_dead = false;
     // A lost host has left the answers by then, so this host does not report it too.
     std::chrono::milliseconds problem_after{15'000};
+    AnsweredEndpoints::FindCorrected find_corrected = {};
 };
 
 class Silence {
@@ -117,6 +118,7 @@ private:
         bool has_just_gone = false;  // from the answers, and was not tested since
         bool has_failed = false;     // for a program, and was not tested since
         bool was_gone = false;       // when its last test began; then that test leaves nothing out
+        bool was_last = false;       // of a service, so its connections were left open
         bool is_guess = false;
         bool refuses = false;  // these three: only while it is unreachable
         Time unreachable_since = {};

@@ -181,6 +181,18 @@ TEST_F(SilenceTest, closes_nothing_of_the_last_instance) {
     EXPECT_EQ(test(Outcome::timed_out), (Endpoints{on(7), on(8)}));
 }
 
+TEST_F(SilenceTest, closes_idle_connections_as_soon_as_their_instance_is_no_longer_the_last) {
+    serve({7});
+    peers[on(7)] = stuck;
+    for (int round = 0; round < 4; ++round) EXPECT_EQ(test(Outcome::timed_out), Endpoints{});
+    peers[on(7)] = idle;
+
+    serve({7, 9});
+
+    EXPECT_EQ(test(Outcome::timed_out), Endpoints{on(7)});
+    EXPECT_EQ(test(Outcome::timed_out), Endpoints{});
+}
+
 TEST_F(SilenceTest, follows_an_instance_that_went_while_connections_remain) {
     peers[on(7)] = idle;
     serve({8});
