@@ -484,6 +484,7 @@ void RequestProcessor::settle_sessions(const Command& command,
         counters_.sessions_closed.add();
         tracker_.close(id);
     }
+    if (command.op == OpCode::attach_session) resuming_.erase(command.session);
     if (outcome.error != Errc::ok) return;
     if (command.op == OpCode::create_session) {
         tracker_.open(command.session, std::chrono::milliseconds(command.timeout_ms), now_);
@@ -676,6 +677,7 @@ void RequestProcessor::swap_state(StateMachine& state, Time now) {
     std::swap(state_, state);
     changes_.clear(state_.last_zxid());
     tracker_.clear();
+    resuming_.clear();
     for (const auto& session : state_.sessions()) tracker_.open(session.id, session.timeout, now);
 }
 

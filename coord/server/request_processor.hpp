@@ -254,6 +254,7 @@ private:
     FeedTable feeds_;
     ChangeLog changes_{changes_bytes_max};
     SessionTracker tracker_;
+    std::unordered_set<SessionId> resuming_;  // whose attach command this leader has not applied
     WriteQueue writes_;
     std::unordered_map<SessionId, Conversation*> attached_;  // open conversations
     std::vector<std::shared_ptr<Conversation>> waiting_;     // clients, until this server serves

@@ -104,6 +104,7 @@ void RequestProcessor::greet_waiting() {
 // It is not known whether the writes in flight will be committed. So their connections are closed
 // without a response, and the client reports ConnectionLoss. Its session survives.
 void RequestProcessor::abandon_writes() {
+    resuming_.clear();
     for (const auto& ticket : writes_.abandon(random_incarnation())) {
         if (!ticket.from || ticket.from->phase == Phase::ending) continue;
         if (ticket.from->phase == Phase::gone) continue;

@@ -140,6 +140,7 @@ void RequestProcessor::attach(Conversation& from, const ConnectRequest& request)
     // would take effect after writes that the client has sent to another server since.
     const auto abandoned = attached_.find(request.session);
     if (abandoned != attached_.end()) end(*abandoned->second);
+    if (is_leading()) resuming_.insert(request.session);
     propose_attach(from, request.session);
 }
 
@@ -263,6 +264,8 @@ SessionId RequestProcessor::next_session_id() {
 void RequestProcessor::expire_sessions(Time now) {
     now_ = now;
     if (service_ != Service::full || !is_leading()) return;
+    // Their clients can send no pings. If the log stalls, as with full disks, that is not their fault.
+    for (const auto id : resuming_) tracker_.touch(id, now);
     const auto owner_of = [this](SessionId id) { return state_.find_session(id).value().owner; };
     for (const auto id : tracker_.expire(now, owner_of)) {
         logger("coord.server")

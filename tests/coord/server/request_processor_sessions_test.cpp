@@ -336,6 +336,29 @@ TEST_F(LeadershipTest, without_a_leader_new_clients_are_soon_refused) {
     EXPECT_EQ(counters.refused_leaderless.value(), 2U);
 }
 
+TEST_F(LeadershipTest, a_session_does_not_expire_while_its_client_waits_for_a_stalled_log) {
+    lead();
+    const auto client = connect();
+    settle();
+    options.peers.emplace();  // A single server needs no command to resume it.
+    ConnectRequest request;
+    request.timeout_ms = 10000;
+    request.session = client->command.session;
+    request.password = {client->password.data(), client->password.size()};
+    const auto returned = std::make_shared<Conversation>();
+    processor.take(*returned, WireClient::connect_frame(request).substr(4));
+    ASSERT_EQ(returned->phase, Phase::joining);
+
+    now += std::chrono::minutes(1);
+    processor.expire_sessions(now);
+    settle();
+    EXPECT_TRUE(processor.state().find_session(request.session));
+
+    processor.expire_sessions(now + milliseconds(12000));
+    settle();
+    EXPECT_FALSE(processor.state().find_session(request.session));
+}
+
 TEST_F(LeadershipTest, a_new_leader_gives_every_session_its_full_timeout) {
     lead();
     const auto client = connect();
