@@ -19,6 +19,8 @@ constexpr char order_type = 'M';
 constexpr char answer_type = 'm';
 constexpr std::int32_t unknown = -1;
 
+Error busy() { return make_error_code(errc::device_or_resource_busy); }
+
 MembershipAnswer say(Verdict verdict, std::string why) {
     MembershipAnswer answer;
     answer.verdict = verdict;
@@ -162,9 +164,17 @@ void MemberOrders::lead(const MembershipOrder& order, const Done& done) {
     if (verdict.verdict != Verdict::done || change.id == MemberId{0}) {
         return done(std::move(verdict));
     }
+    if (changing_ != MemberId{0}) return done(explain(busy()));
+    changing_ = change.id;
     around_.change(change, [this, done](const Result<void>& result) {
+        changing_ = {};
         done(result ? listing() : explain(result.error()));
     });
+}
+
+// Answers an order that asks for what the member already is. A change in progress may undo that.
+MembershipAnswer MemberOrders::confirm(MemberId id) const {
+    return id == changing_ ? explain(busy()) : listing();
 }
 
 // Checks an order and fills in `change`, which stays empty if there is nothing to change.
@@ -186,7 +196,7 @@ MembershipAnswer MemberOrders::check(const MembershipOrder& order, MemberChange&
     const bool votes = member.role == MemberRole::voter;
     MemberChange wanted{MemberChange::Kind::remove, member.id, {}};
     if (order.kind == Kind::promote) {
-        if (votes) return listing();
+        if (votes) return confirm(member.id);
         const auto lag = behind(at->match, around_.last());
         if (!at->connected) {
             return say(Verdict::refused,
@@ -202,7 +212,7 @@ MembershipAnswer MemberOrders::check(const MembershipOrder& order, MemberChange&
         }
         wanted.kind = MemberChange::Kind::promote;
     } else {
-        if (order.kind == Kind::demote && !votes) return listing();
+        if (order.kind == Kind::demote && !votes) return confirm(member.id);
         if (order.kind == Kind::demote) wanted.kind = MemberChange::Kind::demote;
         const auto need = votes ? need_of(members, member.id) : "";
         if (!need.empty()) return say(Verdict::refused, name_of(member) + ": " + need);
@@ -217,7 +227,7 @@ MembershipAnswer MemberOrders::check_new(const MembershipOrder& order, MemberCha
     for (const auto& [member, connected, match, is_full] : around_.members()) {
         if (member.address != order.address) continue;
         const bool is_new = order.member != 0 && order.member != number(member.id);
-        if (!is_new && waiting_at(order.address) == MemberId{0}) return listing();
+        if (!is_new && waiting_at(order.address) == MemberId{0}) return confirm(member.id);
         if (connected) {
             return say(Verdict::refused,
                        name_of(member) + " is running: the waiting server needs another address");

@@ -62,6 +62,7 @@ private:
 
     void lead(const MembershipOrder& order, const Done& done);
     [[nodiscard]] MembershipAnswer listing() const;
+    [[nodiscard]] MembershipAnswer confirm(MemberId id) const;
     [[nodiscard]] MembershipAnswer check(const MembershipOrder& order, MemberChange& change) const;
     [[nodiscard]] MembershipAnswer check_new(const MembershipOrder& order,
                                              MemberChange& change) const;
@@ -74,6 +75,7 @@ private:
     void add_waiting(MembershipAnswer& answer) const;
 
     const Surroundings around_;
+    MemberId changing_{};  // whose change this leader has begun and not finished
     std::uint64_t sequence_ = 0;
     std::map<std::uint64_t, Forwarded> forwarded_;
 };

@@ -22,6 +22,8 @@ struct Seat {
     std::string waits_for;
     std::vector<MemberChange> changes;
     Result<void> result = {};
+    bool is_stalled = false;  // A change then waits for `finish`.
+    std::function<void(Result<void>)> finish;
     Seat* other = nullptr;  // receives its messages
     std::vector<std::string> unread;
     bool can_finish = true;
@@ -33,7 +35,8 @@ struct Seat {
                          [this] { return waits_for; },
                          [this](const MemberChange& change, const auto& done) {
                              changes.push_back(change);
-                             done(result);
+                             finish = done;
+                             if (!is_stalled) done(result);
                          },
                          [this](MemberId, std::string message) {
                              if (other == nullptr) return false;
@@ -95,6 +98,20 @@ TEST_F(MemberOrdersTest, a_waiting_server_is_added_by_its_address) {
     ASSERT_EQ(leader.changes.size(), 1U);
     EXPECT_EQ(leader.changes[0].id, MemberId{3});
     EXPECT_EQ(leader.changes[0].kind, MemberChange::Kind::add);
+}
+
+TEST_F(MemberOrdersTest, confirms_nothing_that_a_change_in_progress_may_undo) {
+    leader.members = {status(1), status(2), status(3)};
+    leader.is_stalled = true;
+    leader.orders.ask({Kind::remove, 2, ""}, now, [](const auto&) {});
+
+    EXPECT_EQ(ask(Kind::demote, 3).verdict, Verdict::refused);
+    EXPECT_EQ(ask(Kind::promote, 2).verdict, Verdict::refused);
+    EXPECT_EQ(ask(Kind::add, 0, "10.0.0.2:2888").verdict, Verdict::refused);
+    EXPECT_EQ(ask(Kind::promote, 3).verdict, Verdict::done);
+
+    leader.finish(make_error_code(boost::system::errc::connection_aborted));
+    EXPECT_EQ(ask(Kind::promote, 2).verdict, Verdict::done);
 }
 
 TEST_F(MemberOrdersTest, an_unknown_server_is_not_added) {
