@@ -15,6 +15,7 @@ from world import Host, World
 TIMEOUT = 1.9  # of a request. A client makes one each second, unless it still waits.
 POOL_LIFETIMES = (20, math.inf, math.inf)  # A pool replaces a connection that is older, when it is idle.
 LOCK_TTL = 10
+RETRANSMISSION_PAUSE_MAX = 120
 Peer = tuple[str, int]
 
 
@@ -46,7 +47,8 @@ class Client:
         self.lifetime = host.world.chance.choice(POOL_LIFETIMES)
         self.opened, self.source = 0.0, ""  # when the connection was made, and the host's address then
         self.is_waiting = False  # for a response on the open connection
-        self.agent_at_request = host.agent  # that ran when the last request was sent
+        self.sent, self.agent_at_request = 0.0, host.agent  # when the last request was sent, and the agent that ran then
+        self.blocked = 0.0  # when a request has last failed because the network was cut
 
     async def run(self) -> None:
         world, host = self.host.world, self.host
@@ -70,11 +72,15 @@ class Client:
             if error and host.is_up:
                 failed = request._replace(ended=world.now, error=f"{peer[0]}: {error}" if peer else error)
                 failed = truth.explain(failed, host, peer)
+                instance = world.by_address.get(peer)
                 if self.is_waiting and self.agent_at_request is not host.agent:
                     failed = failed._replace(facts=failed.facts | {"waits since before its agent started"})
+                if instance and instance.host.is_up and not truth.reaches(host, instance.host, instance.port):
+                    self.blocked = world.now
+                elif self.is_waiting and self.blocked > max(self.sent, world.now - RETRANSMISSION_PAUSE_MAX):
+                    failed = failed._replace(facts=failed.facts | {"waits since before the network returned"})
                 world.history.requests.append(failed._replace(event="moved") if self.connection and self.source != host.address else failed)
                 world.reached.add(f"{failed.event} by {self.way}")
-                instance = world.by_address.get(peer)
                 has_moved = instance and peer and instance.host.address != peer[0]
                 if error == RESET and not has_moved and not truth.may_be_reset(instance, host, self.opened):
                     world.compare(f"the connection of {host.name} to {self.service} at {peer[0]}", "it was closed", "it works")
@@ -97,7 +103,7 @@ class Client:
             self.opened, self.source = self.host.world.now, self.host.address
         if not self.is_waiting:
             self.connection.send_request("GET", "/")
-            self.agent_at_request = self.host.agent
+            self.sent, self.agent_at_request = self.host.world.now, self.host.agent
         self.is_waiting = True
         words, body = await self.connection.read_message()
         self.is_waiting = False

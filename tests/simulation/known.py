@@ -18,6 +18,9 @@ KNOWN = [
           {LONG_OUTAGE}, {"waits since before its agent started", "way:connection"}),
     Known("A host that writes nothing does not correct its answers while the core is full: see the known exceptions in docs/guarantees.md",
           {LONG_OUTAGE}, {"unaware of a full core", "event:coreless"}),
+    Known("A connection that has waited through a network cut fails only at its next retransmission: see the known exceptions in docs/guarantees.md",
+          {LONG_OUTAGE}, {"waits since before the network returned", "state:ended", "way:connection"}),
+    Known("A pod that flaps is not reported: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping pod", "event:ill"}),
 ]
 
 

@@ -141,7 +141,7 @@ async def hold_site_drain(turn: Turn) -> None:
     if site.is_drained is not False:
         raise Impossible
     turn.tell(f"somebody drains {site.name}")
-    site.is_drained = None
+    site.is_drained, site.drain_began = None, turn.world.now
     if (result := await order(turn, console(turn), "drain", "--site", *turn.choose(([], ["--force"])))).code == 0:
         serving = [each for each in turn.world.instances if each.host.site is site and truth.is_expected(each, each.host)]
         site.is_drained, site.drained_safely = True, [] if "warning" in result.err else serving

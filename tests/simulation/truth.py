@@ -5,7 +5,7 @@ import math
 from collections.abc import Callable, Iterable
 
 from guarantees import is_seen
-from outage_judge import FLAPPING_LASTS, Fault, Request
+from outage_judge import ALERT_GAP, FLAPPING_LASTS, Fault, Request
 from simulator import REFUSED, RESET
 from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
 
@@ -145,6 +145,13 @@ def is_expected(instance: Instance, client: Host) -> bool:
     stays = served > max(site.halted_since - 3, instance.host.changed) and instance.host.cut_off_since > site.halted_since - 3
     return (is_known and (is_held or stays) and site is client.site and reaches(client, instance.host, instance.port)
             and all(host.is_member and not host.has_left for host in publishers(instance)))
+
+
+def is_flapping(instance: Instance) -> bool:
+    """Whether it has just failed, for the third time lately."""
+    now = instance.host.world.now
+    failures = [at for (_, before), (at, state) in itertools.pairwise(instance.states) if before == "serving" != state]
+    return len(failures) > 2 and now < min(failures[-3] + FLAPPING_LASTS, failures[-1] + ALERT_GAP)
 
 
 def may_be_kept_out(instance: Instance) -> bool:
@@ -294,6 +301,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
                                                      if each.host.site is target.host.site and each.source) else set()
     facts |= list_source_facts(concerned)
     facts |= {"unaware of a full core"} if may_overlook_full_core(client) else set()
+    facts |= {"flapping pod"} if target and target.service == "pod" and is_flapping(target) else set()
     facts |= {"hurt by a drain"} if is_hurt else set()
     facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
     told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()
@@ -324,13 +332,19 @@ def note_miss(request: Request, client: Host, target: Instance) -> float:
     return request.ended
 
 
+def was_served_since_drain(client: Host, instances: list[Instance], drained: Site) -> bool:
+    """If another site has served the client meanwhile, the drain has not taken its last instance."""
+    return any(each.served.get(client, 0) > drained.drain_began for each in instances if each.host.site is not drained)
+
+
 def is_hurt_by_drain(request: Request, client: Host, target: Instance | None, concerned: list[Instance]) -> bool:
     """Whether a drain without a warning has taken the last instance that this client reaches, although Roster knew that."""
     world = client.world
     within_reach = [instance for instance in concerned if reaches(client, instance.host, instance.port)]
     if not target:
         return any(instance.host.site is not client.site and instance in instance.host.site.drained_safely and instance.state == "serving"
-                   and find_age(instance) < world.now and are_linked(client.site, instance.host.site) for instance in within_reach)
+                   and find_age(instance) < world.now and are_linked(client.site, instance.host.site)
+                   and not was_served_since_drain(client, concerned, instance.host.site) for instance in within_reach)
     noticed = target.first_missed.get(client, math.inf) + world.plan.settings.time("unreachable", "status")
     return (request.way == "virtual" and find_defect(target, client) == "unreachable"
             and any(instance.is_drained and (instance.stopped_on_purpose or 0) > noticed for instance in within_reach))

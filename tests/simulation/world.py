@@ -41,6 +41,7 @@ class Site:
         self.has_changed_order = False  # of the rule for solo
         self.is_drained: bool | None = False
         self.drained_safely: list[Instance] = []  # These served when a drain began without a warning.
+        self.drain_began = 0.0
         self.links_changed = 0.0
         self.restored: list[tuple[float, float]] = []  # the times in which a backup was restored
         self.taken_back: set[tuple[str, ...]] = set()  # the keys that were written after such a backup
