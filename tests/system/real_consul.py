@@ -16,6 +16,8 @@ from typing import Any
 import needs
 from roster import PATIENCE, Reply, free_port, wait_until
 
+PANIC_AT_START = "monitorACLMode("  # Consul 1.7.3 sometimes panics in this function when it starts on a busy machine.
+
 
 class Consul:
     """A `consul agent` process: a server of its own cluster, or a client of the server `join`. Use it as a context manager.
@@ -52,11 +54,15 @@ class Consul:
         """Returns when its node is in the catalog. After kill() or leave(), it starts with the same data and ports."""
         (self.folder / "consul.json").write_text(json.dumps(self.config))
         with open(self.folder / "log", "ab") as log:
+            panics = self.log().count(PANIC_AT_START)
             process = self.process = subprocess.Popen([*self.prefix, self.program, "agent", "-config-file", self.folder / "consul.json"],
                                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
         def is_ready() -> bool:
-            assert process.poll() is None, self.log()
+            if process.poll() is not None:
+                assert panics < self.log().count(PANIC_AT_START) <= 3, self.log()
+                self.start()
+                return True
             with contextlib.suppress(OSError):
                 reply = self.get(f"/v1/health/node/{self.node}?consistent")
                 is_alive = reply.status == 200 and any(check["CheckID"] == "serfHealth" and check["Status"] == "passing" for check in reply.json())
