@@ -136,6 +136,22 @@ void note_instances(Expectation& record, const Instances& instances, std::int64_
     record.sink.clear();
 }
 
+void note_last_but_one(Expectation& record, const ServiceEnd* shrinking) {
+    if (shrinking == nullptr || shrinking->loss.empty()) return;
+    record.lost_ms = shrinking->at_ms;
+    record.lost_on = shrinking->host;
+}
+
+// Of several hosts that were lost together, one counts as the last but one.
+void note_joint_loss(Expectation& record, const ServiceEnd& end) {
+    if (end.loss.empty()) return;
+    for (const auto& instance : registered_of(end.last->instances)) {
+        if (instance.record.external() || instance.record.node() == end.host) continue;
+        record.lost_ms = end.at_ms;
+        record.lost_on = instance.record.node();
+    }
+}
+
 }  // namespace
 
 bool is_living(const catalog::ServiceView* service) {
@@ -155,18 +171,20 @@ bool needs_review(const catalog::Change<catalog::ServiceView>& service) {
 
 std::optional<Expectation> review(Expectation known, const SeenService& seen, std::int64_t now_ms) {
     if (seen.living != nullptr) {
+        // If all were lost and only one is back, another is still lost.
+        if (!known.loss.empty() && has_host(seen.living->instances, known.lost_on))
+            known.lost_on = known.host;
         end_commanded_zero(known, seen.living->instances, seen.record_written_at);
         note_instances(known, seen.living->instances, now_ms);
-        if (seen.shrinking != nullptr && !seen.shrinking->loss.empty()) {
-            known.lost_ms = seen.shrinking->at_ms;
-            known.lost_on = seen.shrinking->host;
-        }
+        note_last_but_one(known, seen.shrinking);
         return known;
     }
     if (const auto& end = seen.end) {
         if (end->last) {
             end_commanded_zero(known, end->last->instances, seen.record_written_at);
             note_instances(known, end->last->instances, end->at_ms);
+            note_last_but_one(known, seen.shrinking);
+            note_joint_loss(known, *end);
         }
         known.ended_ms = end->at_ms;
         known.host = end->host;

@@ -163,6 +163,7 @@ std::optional<SeenService> ServiceKeeper::State::look(const Term& now,
                            .shrinking = sightings.find_shrinking(service)};
     const auto stored = store.find(service);
     SeenService seen{.end = sightings.find_end(service, stored.get())};
+    seen.shrinking = sightings.find_shrinking(service);
     const auto sink = now.sinks_of.find(service);
     if (sink != now.sinks_of.end() && !living.contains(catalog::AnyCase{service}))
         seen.sink = *sink->second.sinks.begin();

@@ -104,6 +104,33 @@ TEST_F(ServiceSightingsTest, the_record_says_that_the_last_but_one_was_lost_unti
     EXPECT_EQ(lost_on({{.node = host}}, false), "") << "it was deregistered";
 }
 
+TEST_F(ServiceSightingsTest, if_one_of_two_lost_instances_returns_the_other_is_still_lost) {
+    const auto other = support::make_node("b", "10.0.0.2");
+    expectations::Expectation record;
+    const auto publish = [&](const std::vector<support::Instance>& instances) {
+        auto step = support::publication(7);
+        step.nodes = {support::gone_node("a"), support::gone_node("b")};
+        const auto view = support::make_service("web", instances);
+        step.services = {{.after = view}};
+        sightings.apply(step, 2000);
+        SeenService seen{.living = instances.empty() ? nullptr : view.get()};
+        seen.end = sightings.find_end("web", nullptr);
+        seen.shrinking = sightings.find_shrinking("web");
+        record = review(record, seen, 2000).value();
+    };
+    for (const bool go_together : {false, true}) {
+        for (const auto& back : {host, other}) {
+            publish({{.node = host}, {.node = other}});
+            if (!go_together) publish({{.node = other}});
+            publish({});
+            publish({{.node = back}});
+
+            EXPECT_EQ(record.number_for_gate(2000), 2);
+            EXPECT_EQ(record.lost_on, back == host ? "b" : "a");
+        }
+    }
+}
+
 TEST_F(ServiceSightingsTest, a_failure_may_be_reported_before) {
     report(500);
     remove();
