@@ -69,10 +69,10 @@ class Client:
             except ConnectionError as failure:
                 error = str(failure)
             peer = self.connection.peer if self.connection else None
+            instance = world.by_address.get(peer)
             if error and host.is_up:
                 failed = request._replace(ended=world.now, error=f"{peer[0]}: {error}" if peer else error)
                 failed = truth.explain(failed, host, peer)
-                instance = world.by_address.get(peer)
                 if self.is_waiting and self.agent_at_request is not host.agent:
                     failed = failed._replace(facts=failed.facts | {"waits since before its agent started"})
                 if instance and instance.host.is_up and not truth.reaches(host, instance.host, instance.port):
@@ -84,8 +84,8 @@ class Client:
                 has_moved = instance and peer and instance.host.address != peer[0]
                 if error == RESET and not has_moved and not truth.may_be_reset(instance, host, self.opened):
                     world.compare(f"the connection of {host.name} to {self.service} at {peer[0]}", "it was closed", "it works")
-            elif not error and peer in world.by_address and self.way != "kept" and self.opened >= world.by_address[peer].changed:
-                world.by_address[peer].served[host] = world.now
+            elif not error and instance and self.way != "kept" and self.opened >= max(instance.changed, instance.host.changed):
+                instance.served[host] = world.now
             if self.way != "connection" or (self.connection and self.connection.error) or (not error and world.now > self.opened + self.lifetime):
                 self.hang_up()
 

@@ -378,6 +378,8 @@ async def restore(turn: Turn) -> None:
     if site.has_stand_by or any(host.is_taken or not host.is_member for host in site.servers + younger) or any(
             kind in ("revoke", "disk_lost", "new_authority") and time.ended > saved for kind, time in world.steps):
         return
+    if any(kind == "relink" and time.begun <= saved <= time.ended for kind, time in world.steps):  # The backup may lack a link.
+        return
     turn.tell(f"somebody restores the backup on {first.name}")
     world.note("a backup was restored", site, True)
     await start_core_anew(turn, first, saved, younger, "snapshot", "restore", backup, "--force")

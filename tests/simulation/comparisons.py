@@ -10,6 +10,7 @@ from outside import Consul
 from world import Host, Site, World
 
 BRIDGE_TIME = 40  # A writer that Consul refuses makes way after 30 s.
+STEADY_AFTER = 30  # Until then, a site that was stale comes after the other sites that precede the client's.
 
 
 async def read_addresses(host: Host, name: str) -> list[str]:
@@ -73,9 +74,10 @@ async def watch_active_site(host: Host) -> None:
     while True:
         await sleep_until_multiple(world, 2)
         addresses = await read_addresses(host, "solo.service") if host.has_agent else []
+        between = [each.address for each in world.hosts if active.host.site.number < each.site.number < host.site.number]
         if active.host.address in addresses:
             answered = world.now
-        elif answered > truth.find_undisturbed(active, host) + 5:
+        elif answered > truth.find_undisturbed(active, host) + 5 + STEADY_AFTER * any(address in between for address in addresses):
             world.compare(f"the answer for solo on {host.name}", addresses, [active.host.address], "active site")
             answered = 0
 

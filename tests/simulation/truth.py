@@ -377,6 +377,8 @@ def find_event(request: Request, client: Host, peer: tuple[str, int] | None, con
     is_known = all(find_age(instance) < began for instance in others) and world.plan.settings.time("returned", "virtual") + client.site.core_changed < began
     is_several = sum(instance.host.site is client.site and bool(instance.is_registered) and instance.host.is_member and not instance.host.has_left
                      for instance in concerned) > 1
-    if is_known and is_several:
+    numbers = [write.value for write in world.history.writes if write.key == (client.site.name, "expect", request.service)]
+    is_unprotected = numbers[-1:] == [1] and all(is_cut_off(instance.host) for instance in others) and bool(others)
+    if is_known and is_several and not is_unprotected:
         return "planned"
     return "unchecked" if not any(instance.is_registered for instance in concerned) else "down"
