@@ -31,10 +31,12 @@ void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
     const auto host = hosts_.find(instance.record.node());
     if (host == hosts_.end() && !is_changed) return;
     std::optional<Drain> drain;
+    bool is_only_in_list = false;  // No agent publishes the drain of a single external instance.
     if (host != hosts_.end()) {
         read(host->second);
         const auto& drained = host->second.drained;
         drain = drained.find(std::string(instance.record.id()));
+        is_only_in_list = drain && instance.record.external();
         if (!drain) drain = drained.host;
     }
     if ((!drain && !is_changed) || drain == instance.record.drain()) return;
@@ -42,7 +44,7 @@ void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
     const auto source = record.service.meta.find(external_source_key);
     if (record.drain && source != record.service.meta.end() && record.drain->by == source->second)
         return;
-    instance.is_drain_assumed = drain.has_value();
+    instance.is_drain_assumed = drain && !is_only_in_list;
     record.drain = std::move(drain);
     instance.record = PackedRecord(record, instance.record.znode());
     if (host != hosts_.end()) instance.since_ms = host->second.modified_ms;

@@ -172,8 +172,11 @@ bool needs_review(const catalog::Change<catalog::ServiceView>& service) {
 std::optional<Expectation> review(Expectation known, const SeenService& seen, std::int64_t now_ms) {
     if (seen.living != nullptr) {
         // If all were lost and only one is back, another is still lost.
-        if (!known.loss.empty() && has_host(seen.living->instances, known.lost_on))
+        if (known.lost_ms != 0 && !known.loss.empty() &&
+            has_host(seen.living->instances, known.lost_on)) {
+            known.lost_ms = known.ended_ms;
             known.lost_on = known.host;
+        }
         end_commanded_zero(known, seen.living->instances, seen.record_written_at);
         note_instances(known, seen.living->instances, now_ms);
         note_last_but_one(known, seen.shrinking);

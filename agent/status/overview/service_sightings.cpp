@@ -46,7 +46,9 @@ void ServiceSightings::apply(const catalog::Publication& publication, std::int64
         if (is_living(change.after.get())) {
             const auto before = std::exchange(living_[name], change.after);
             if (before && has_read_) note_shrinking(*before, *change.after, now_ms);
-            if (!before) shrinkings_.erase(name);  // The lost one may be the one that is back.
+            const auto* lost = before ? nullptr : find_shrinking(name);
+            if (lost != nullptr && !change.after->instances.on_node(lost->host).empty())
+                shrinkings_.erase(name);
             ends_.erase(name);
         } else if (auto last = living_.extract(name);
                    last && has_read_ && ends_.size() < ends_max) {

@@ -171,6 +171,17 @@ TEST_F(CatalogTreeTest, an_external_instance_is_undrained_with_its_host_after_a_
     EXPECT_FALSE(tree.find_service("db")->instances[0].draining);
 }
 
+TEST_F(CatalogTreeTest, an_external_instance_keeps_its_own_drain_when_its_host_gets_an_agent) {
+    put("/services/db/1@rack", R"({"name":"db","serviceId":"1","node":"rack","external":true})");
+    put("/roster/drained/rack", R"({"services":{"1":{"reason":"x"}}})");
+    settle();
+
+    put("/roster/nodes/rack", R"({"name":"rack"})");
+    settle();
+
+    EXPECT_TRUE(tree.find_service("db")->instances[0].draining);
+}
+
 TEST_F(CatalogTreeTest, has_the_index_of_what_was_published_while_more_is_under_way) {
     put("/services/web", "");
     settle();
