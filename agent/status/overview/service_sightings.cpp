@@ -44,12 +44,7 @@ void ServiceSightings::apply(const catalog::Publication& publication, std::int64
         const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
         if (is_living(change.after.get())) {
-            const auto before = std::exchange(living_[name], change.after);
-            if (before && has_read_) note_shrinking(*before, *change.after, now_ms);
-            const auto* lost = before ? nullptr : find_shrinking(name);
-            if (lost != nullptr && !change.after->instances.on_node(lost->host).empty())
-                shrinkings_.erase(name);
-            ends_.erase(name);
+            note_living(change.after, now_ms);
         } else if (auto last = living_.extract(name);
                    last && has_read_ && ends_.size() < ends_max) {
             auto& end = ends_[name] = {
@@ -85,6 +80,17 @@ void ServiceSightings::apply(const coord::Change<expectations::HostFailures>& ch
             end.loss = failure.why;
         }
     }
+}
+
+void ServiceSightings::note_living(const std::shared_ptr<const catalog::ServiceView>& service,
+                                   std::int64_t now_ms) {
+    const auto& name = service->name;
+    const auto before = std::exchange(living_[name], service);
+    if (before && has_read_) note_shrinking(*before, *service, now_ms);
+    // After all instances were gone, the one that was lost first may be the one that is back.
+    const auto* lost = before ? nullptr : find_shrinking(name);
+    if (lost != nullptr && !service->instances.on_node(lost->host).empty()) shrinkings_.erase(name);
+    ends_.erase(name);
 }
 
 void ServiceSightings::note_shrinking(const catalog::ServiceView& before,

@@ -58,6 +58,8 @@ private:
     [[nodiscard]] const expectations::Failure* find_failure(std::string_view host,
                                                             const std::string& service) const;
     void explain(ServiceEnd& end) const;
+    void note_living(const std::shared_ptr<const catalog::ServiceView>& service,
+                     std::int64_t now_ms);
     void note_shrinking(const catalog::ServiceView& before,
                         const catalog::ServiceView& after,
                         std::int64_t now_ms);
