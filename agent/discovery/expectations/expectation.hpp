@@ -60,10 +60,13 @@ struct Expectation {
         const bool wins = commanded_by.empty() || (commanded == 0 && belongs_to(commanded_by));
         return wins ? commanded : std::max(commanded, declared);
     }
+    [[nodiscard]] bool has_recent_loss(std::int64_t now_ms) const {
+        const std::chrono::milliseconds age(now_ms - lost_ms);
+        return lost_ms != 0 && age < lost_instances_count_for;
+    }
     // Without a number, a service has several instances for a while after it has lost all but one.
     [[nodiscard]] std::uint16_t number_for_gate(std::int64_t now_ms) const {
-        const std::chrono::milliseconds age(now_ms - lost_ms);
-        return number().value_or(lost_ms != 0 && age < lost_instances_count_for ? 2 : 0);
+        return number().value_or(has_recent_loss(now_ms) ? 2 : 0);
     }
     // Whether a service without instances is missed.
     [[nodiscard]] bool is_missed() const {

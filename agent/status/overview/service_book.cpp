@@ -172,7 +172,7 @@ bool needs_review(const catalog::Change<catalog::ServiceView>& service) {
 std::optional<Expectation> review(Expectation known, const SeenService& seen, std::int64_t now_ms) {
     if (seen.living != nullptr) {
         // If all were lost and only one is back, another is still lost.
-        if (known.lost_ms != 0 && !known.loss.empty() &&
+        if (!known.loss.empty() && known.has_recent_loss(known.ended_ms) &&
             has_host(seen.living->instances, known.lost_on)) {
             known.lost_ms = known.ended_ms;
             known.lost_on = known.host;

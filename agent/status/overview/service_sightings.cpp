@@ -89,14 +89,14 @@ void ServiceSightings::note_living(const std::shared_ptr<const catalog::ServiceV
     if (before && has_read_) note_shrinking(*before, *service, now_ms);
     // After all instances were gone, the one that was lost first may be the one that is back.
     const auto* lost = before ? nullptr : find_shrinking(name);
-    if (lost != nullptr && !service->instances.on_node(lost->host).empty()) shrinkings_.erase(name);
+    const bool is_back = lost != nullptr && !service->instances.on_node(lost->host).empty();
+    if (is_back || has_several(*service)) shrinkings_.erase(name);
     ends_.erase(name);
 }
 
 void ServiceSightings::note_shrinking(const catalog::ServiceView& before,
                                       const catalog::ServiceView& after,
                                       std::int64_t now_ms) {
-    if (has_several(after)) shrinkings_.erase(after.name);
     if (has_several(after) || !has_several(before) || shrinkings_.size() >= ends_max) return;
     auto others = before.instances.to_vector();
     const auto& left = after.instances.front().record;

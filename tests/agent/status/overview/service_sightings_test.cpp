@@ -104,31 +104,76 @@ TEST_F(ServiceSightingsTest, the_record_says_that_the_last_but_one_was_lost_unti
     EXPECT_EQ(lost_on({{.node = host}}, false), "") << "it was deregistered";
 }
 
-TEST_F(ServiceSightingsTest, if_one_of_two_lost_instances_returns_the_other_is_still_lost) {
-    const auto other = support::make_node("b", "10.0.0.2");
-    expectations::Expectation record;
-    const auto publish = [&](const std::vector<support::Instance>& instances) {
+// Each instance that goes is lost with its host.
+class LostInstancesTest : public ServiceSightingsTest {
+protected:
+    void publish(const std::vector<support::Instance>& instances) {
         auto step = support::publication(7);
         step.nodes = {support::gone_node("a"), support::gone_node("b")};
         const auto view = support::make_service("web", instances);
         step.services = {{.after = view}};
-        sightings.apply(step, 2000);
+        sightings.apply(step, now_ms);
         SeenService seen{.living = instances.empty() ? nullptr : view.get()};
         seen.end = sightings.find_end("web", nullptr);
         seen.shrinking = sightings.find_shrinking("web");
-        record = review(record, seen, 2000).value();
-    };
-    for (const bool go_together : {false, true}) {
+        record = review(record, seen, now_ms).value();
+    }
+    void pass(std::chrono::milliseconds time) { now_ms += time.count(); }
+    void lose_both(std::chrono::minutes apart) {
+        publish({{.node = host}, {.node = other}});
+        if (apart.count() != 0) publish({{.node = other}});
+        pass(apart);
+        publish({});
+    }
+
+    const std::shared_ptr<const catalog::NodeView> other = support::make_node("b", "10.0.0.2");
+    expectations::Expectation record;
+    std::int64_t now_ms = 2000;
+};
+
+TEST_F(LostInstancesTest, if_one_of_two_returns_the_other_is_still_lost) {
+    for (const int apart : {0, 1}) {
         for (const auto& back : {host, other}) {
-            publish({{.node = host}, {.node = other}});
-            if (!go_together) publish({{.node = other}});
-            publish({});
+            lose_both(std::chrono::minutes(apart));
             publish({{.node = back}});
 
-            EXPECT_EQ(record.number_for_gate(2000), 2);
+            EXPECT_EQ(record.number_for_gate(now_ms), 2);
             EXPECT_EQ(record.lost_on, back == host ? "b" : "a");
         }
     }
+}
+
+TEST_F(LostInstancesTest, if_the_first_returns_the_second_counts_for_an_hour_from_its_own_loss) {
+    lose_both(std::chrono::minutes(40));
+    publish({{.node = host}});
+
+    pass(std::chrono::minutes(59));
+    EXPECT_EQ(record.number_for_gate(now_ms), 2);
+    pass(std::chrono::minutes(1));
+    EXPECT_EQ(record.number_for_gate(now_ms), 0);
+}
+
+TEST_F(LostInstancesTest, a_loss_that_has_ceased_to_count_is_not_renewed) {
+    lose_both(std::chrono::hours(2));
+    publish({{.node = host}});
+
+    EXPECT_EQ(record.number_for_gate(now_ms), 0);
+}
+
+TEST_F(LostInstancesTest, none_is_lost_if_two_return_at_once_on_any_hosts) {
+    lose_both(std::chrono::minutes(1));
+    publish({{.node = other}, {.node = support::make_node("c", "10.0.0.3")}});
+
+    EXPECT_EQ(record.number_for_gate(now_ms), 0);
+}
+
+TEST_F(LostInstancesTest, a_loss_still_counts_if_the_survivor_returns_without_a_record) {
+    lose_both(std::chrono::minutes(1));
+    record = {};
+    publish({{.node = other}});
+
+    EXPECT_EQ(record.number_for_gate(now_ms), 2);
+    EXPECT_EQ(record.lost_on, "a");
 }
 
 TEST_F(ServiceSightingsTest, a_failure_may_be_reported_before) {
