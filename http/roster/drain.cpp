@@ -148,6 +148,20 @@ std::optional<Response> refuse_first_release(const Api& api, const DrainTarget& 
             of + "/maintenance" + which + "?enable=" + (out ? "true" : "false") + "'");
 }
 
+// The drains of a host with an agent apply only to what that agent has registered. Otherwise, its
+// users could drain an external instance by taking its id. This host's registrar refuses by itself.
+std::optional<Response> refuse_external(const Api& api, const DrainTarget& target) {
+    if (target.service_id.empty() || target.node == api.options.node) return std::nullopt;
+    const auto node = api.catalog.find_node(target.node);
+    if (!node || node->record.external) return std::nullopt;
+    for (const auto& instance : instances_of_target(api, target))
+        if (!instance.record.external()) return std::nullopt;
+    return plain(409,
+                 "The agent on host \"" + target.node + "\" has not registered \"" +
+                     target.service_id +
+                     "\", so it cannot drain it: drain the whole host, or deregister the instance");
+}
+
 json::object encode(const DrainTarget& target) {
     return {{"Node", text(target.node)}, {"ServiceID", text(target.service_id)}};
 }
@@ -423,6 +437,7 @@ coord::Task<Response> put_drain(Api& api, const Request& request) {
     if (auto refusal = refuse_first_release(api, std::get<DrainTarget>(target), true))
         co_return std::move(*refusal);
     const auto& found = std::get<DrainTarget>(target);
+    if (auto refusal = refuse_external(api, found)) co_return std::move(*refusal);
     if (request.has("if_safe")) co_await follow_services_of(api, found);
     const auto gated = std::make_shared<GatedDrain>(
         GatedDrain{found, std::get<agent::Drain>(drain), describe_drain(api, request, found)});

@@ -202,6 +202,16 @@ class Drain(unittest.TestCase):
         self.roster(0, "undrain", "web-82")
         self.expect_answered([81, 82])
 
+    def test_an_external_instance_on_a_host_with_an_agent_is_drained_only_with_that_host(self):
+        self.near.put("/v1/catalog/register", {"Node": "far", "Address": "127.0.0.1", "Service": {"Service": "web", "ID": "web-83", "Port": 83}})
+        self.expect_answered([81, 82, 83])
+
+        self.assertEqual(self.near.request("PUT", "/v1/roster/drain/web-83").status, 409)
+        self.assertEqual(self.far.request("PUT", "/v1/roster/drain/web-83").status, 404)
+
+        self.roster(0, "drain", "--node", "far", "--wait", "0s")
+        self.expect_answered([81])
+
     @absent_if_asked
     def test_after_a_crash_no_drain_ends_and_no_lost_role_returns_on_a_machine_without_an_agent(self):
         def register(port, *tags):
