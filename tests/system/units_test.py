@@ -47,12 +47,16 @@ class Units(InstalledAgent):
         entries = wait_until("the journal knows web", lambda: self.get("/v1/roster/journal?name=web"))
         return [entry["Change"] for entry in entries]
 
+    def await_answer(self):
+        """A unit is registered when it is active, but enters the answers only when its program listens."""
+        ask = ["dig", "+short", "@127.0.0.1", "-p", "8600", "web.service.roster.internal"]
+        wait_until("DNS answers with web", lambda: self.host.run(*ask).stdout == "127.0.0.1\n")
+
     def test_a_unit_is_registered_while_it_is_active(self):
         self.unit("web.service", roster="Port=8080")
         self.systemctl("start", "roster", "web")
         self.expect({"web": 8080})
-        answer = self.host.run("dig", "+short", "@127.0.0.1", "-p", "8600", "web.service.roster.internal").stdout
-        self.assertEqual(answer, "127.0.0.1\n")
+        self.await_answer()
 
         with self.subTest("it stays while the bus and the agent restart"):
             for service in ("dbus", "roster"):
@@ -374,7 +378,7 @@ class Units(InstalledAgent):
 
         self.boot()
         start()
-        self.assertEqual(self.host.run("dig", "+short", "@127.0.0.1", "-p", "8600", "web.service.roster.internal").stdout, "127.0.0.1\n")
+        self.await_answer()
 
     def test_a_shutdown_without_logind_is_no_deregistration(self):
         """A unit that does not stop keeps the agent running."""
