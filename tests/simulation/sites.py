@@ -144,6 +144,8 @@ async def hold_site_drain(turn: Turn) -> None:
     site.is_drained, site.drain_began = None, turn.world.now
     if (result := await order(turn, console(turn), "drain", "--site", *turn.choose(([], ["--force"])))).code == 0:
         serving = [each for each in turn.world.instances if each.host.site is site and truth.is_expected(each, each.host)]
+        others = [server for other in site.links for server in other.servers]  # A site does not depend on what it cannot reach.
+        serving = [each for each in serving if any(truth.reaches(server, each.host, each.port) for server in others)]
         site.is_drained, site.drained_safely = True, [] if "warning" in result.err else serving
         has_moved = site.rules.get("web") and "web" not in result.out and turn.choose((False, True))
         instances = [instance for instance in programs(turn) if has_moved and instance.service == "web" and not instance.is_taken]
