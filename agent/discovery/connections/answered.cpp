@@ -1,10 +1,34 @@
 #include "agent/discovery/connections/answered.hpp"
 
+#include "agent/base/model/tag_check.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/connections/endpoints.hpp"
 
 #include <algorithm>
+#include <string_view>
 
 namespace agent::connections {
+namespace {
+
+using AnsweredTags = std::map<std::string_view, std::size_t, catalog::FoldedOrder>;  // instances
+
+// A name with a tag fails over by itself: `primary.db` does so while `db` still has a replica here.
+bool is_in_for_a_tag(const catalog::Choice& choice, const AnsweredTags& answered) {
+    const bool is_spare = choice.rule == catalog::Rule::stand_by ||
+                          choice.rule == catalog::Rule::next_site ||
+                          choice.rule == catalog::Rule::other_site;
+    const auto has_too_few = [&](std::string_view tag) {
+        return !answered.contains(tag) || (answered.at(tag) < choice.standing.min && !is_role(tag));
+    };
+    return choice.site != nullptr && is_spare && !choice.standing.is_barred &&
+           std::ranges::any_of(choice.instance->record.tags(), has_too_few);
+}
+
+bool gets_clients(const catalog::Choice& choice) {
+    return catalog::is_in(choice.rule) && choice.rule != catalog::Rule::stand_by;
+}
+
+}  // namespace
 
 // Apart from failing open, other instances only decide about an instance's priority.
 bool AnsweredEndpoints::is_in(const catalog::InstanceView* instance, bool is_open) const {
@@ -25,8 +49,13 @@ AnsweredEndpoints::Abroad
 AnsweredEndpoints::find_in_other_sites(const catalog::ServiceView* view) const {
     if (view == nullptr || !view->abroad) return {};
     Abroad abroad{.nodes = {}, .replaces_home = true};
-    for (const auto& choice : catalog::select(*view, question_)) {
-        if (!catalog::is_in(choice.rule) || choice.rule == catalog::Rule::stand_by) continue;
+    const auto choices = catalog::select(*view, question_);
+    AnsweredTags tags;
+    for (const auto& choice : choices)
+        if (gets_clients(choice))
+            for (const auto tag : choice.instance->record.tags()) ++tags[tag];
+    for (const auto& choice : choices) {
+        if (!gets_clients(choice) && !is_in_for_a_tag(choice, tags)) continue;
         if (choice.site == nullptr) {
             abroad.replaces_home = false;
             continue;
@@ -137,8 +166,7 @@ bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
             return std::ranges::none_of(endpoints_of(instance), fails);
         };
         const auto serves = [&](const catalog::Choice& choice) {
-            return choice.site != nullptr && catalog::is_in(choice.rule) &&
-                   choice.rule != catalog::Rule::stand_by && answers(*choice.instance);
+            return choice.site != nullptr && gets_clients(choice) && answers(*choice.instance);
         };
         if (!service->abroad.nodes.empty() &&
             std::ranges::any_of(catalog::select(*service->view, question_), serves))

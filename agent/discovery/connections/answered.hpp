@@ -4,7 +4,8 @@
 // Fed by:  Silence, with the catalog's services.
 // Thread:  agent. Pure.
 // Holds:   a change takes time for the changed instances, and for all of a service that has other
-//          sites in its view. The question has no tags.
+//          sites in its view. The question has no tags, but an instance of another site also counts
+//          if it has a tag that too few instances in the answer have.
 
 #include "agent/base/host/sockets.hpp"
 #include "agent/discovery/catalog/selection.hpp"

@@ -93,6 +93,53 @@ TEST(AnsweredEndpoints, has_the_instances_of_a_site_while_the_name_has_failed_ov
     EXPECT_FALSE(answered.has_others(one, {one, other})) << "the passive instance takes no client";
 }
 
+TEST(AnsweredEndpoints, has_the_primary_of_another_site_while_this_site_has_only_a_replica) {
+    const sites::Sites sites{{support::linked_site("east"), support::own_site("west")}, {{"db"}}};
+    const auto tagged = [](const char* address, const char* tag) {
+        auto db = *support::make_service("db", {{nullptr, address}});
+        for (auto& instance : support::edit(db))
+            support::change_record(instance, [&](auto& record) { record.service.tags = {tag}; });
+        return std::make_shared<const catalog::ServiceView>(db);
+    };
+    const auto east = tagged("10.0.0.8", "primary");
+    const auto whole = [&](const char* at_home) {
+        return catalog::make_whole("db",
+                                   catalog::arrange(tagged("10.0.0.1", at_home),
+                                                    {{"east", east->instances}},
+                                                    sites,
+                                                    sites.rule_of("db")));
+    };
+    AnsweredEndpoints answered({.where = {catalog::Scope::plain}});
+    const auto primary = answered_at("10.0.0.8");
+
+    answered.put("db", whole("replica"));
+
+    EXPECT_TRUE(answered.contains(primary));
+    EXPECT_EQ(answered.put("db", whole("Primary")), std::vector{primary});
+}
+
+TEST(AnsweredEndpoints, has_an_instance_of_another_site_whose_tag_is_below_the_minimum_here) {
+    const sites::Sites sites{{support::linked_site("east"), support::own_site("west")},
+                             {{"web", 2}}};
+    for (const std::string tag : {"v2", "primary"}) {
+        auto east = *support::make_service("web", {{nullptr, "10.0.0.8"}});
+        auto west = *support::make_service("web", {{answering_host}, {nullptr, "10.0.0.1"}});
+        for (auto* service : {&east, &west})
+            for (auto& instance : support::edit(*service))
+                if (instance.address() != "10.0.0.1")
+                    support::change_record(instance,
+                                           [&](auto& record) { record.service.tags = {tag}; });
+        const auto here = std::make_shared<const catalog::ServiceView>(west);
+        const auto abroad =
+            catalog::arrange(here, {{"east", east.instances}}, sites, sites.rule_of("web"));
+        AnsweredEndpoints answered({.where = {catalog::Scope::plain}});
+
+        answered.put("web", catalog::make_whole("web", abroad));
+
+        EXPECT_EQ(answered.contains(answered_at("10.0.0.8")), tag == "v2");
+    }
+}
+
 TEST(AnsweredEndpoints, an_instance_with_any_silent_port_is_not_another_one) {
     auto web = *support::make_service("web", {{answering_host}, {nullptr, "10.0.0.8"}});
     for (auto& instance : support::edit(web))
