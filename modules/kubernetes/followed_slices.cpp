@@ -150,6 +150,9 @@ sources::InstanceChanges FollowedSlices::take_changes() {
         auto& service = services_[key];
         Findings found;
         auto before = std::exchange(service.instances, list_instances(service, found));
+        for (const auto& path : std::exchange(service.unready, found.unready))
+            unready_changes_[path] = false;
+        for (const auto& path : service.unready) unready_changes_[path] = true;
         note_problem(key, service, std::move(found));
         note_name(key, service);
         for (const auto& [path, instance] : service.instances) {
@@ -175,7 +178,7 @@ FollowedSlices::Instances FollowedSlices::list_instances(const Service& service,
         if (!port.value) found.fault = port.error;
         if (!port.value) continue;
         declared.value->port = *port.value;
-        add_instances(slice, *declared.value, instances);
+        add_instances(slice, *declared.value, instances, found);
         const auto is_unready = [](const auto& one) { return !one.is_terminating; };
         if (std::ranges::any_of(slice.endpoints, is_unready)) found.awaited = declared.value->name;
     }
@@ -268,9 +271,9 @@ coord::Parsed<std::uint16_t> FollowedSlices::choose_port(const Object& slice) co
 
 void FollowedSlices::add_instances(const Object& slice,
                                    const ServiceDefinition& service,
-                                   Instances& to) const {
+                                   Instances& to,
+                                   Findings& found) const {
     for (const auto& endpoint : slice.endpoints) {
-        if (!endpoint.is_ready && !endpoint.is_terminating) continue;
         InstanceRecord instance;
         instance.service = service;
         auto name = endpoint.pod.empty() ? endpoint.address : endpoint.pod;
@@ -288,7 +291,9 @@ void FollowedSlices::add_instances(const Object& slice,
         else if (!endpoint.is_serving)
             instance.checks.push_back(unready_check(instance.service));
         const auto path = instance_path(service.name, instance.service.id, config_.name);
-        if (const auto [known, is_new] = to.try_emplace(path, instance); !is_new)
+        if (!endpoint.is_ready && !endpoint.is_terminating)
+            found.unready.insert(path);
+        else if (const auto [known, is_new] = to.try_emplace(path, instance); !is_new)
             merge_instance(known->second, std::move(instance));
     }
 }

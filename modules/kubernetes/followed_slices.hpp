@@ -39,6 +39,8 @@ public:
     [[nodiscard]] std::size_t count(Resource resource) const;
 
     sources::InstanceChanges take_changes();
+    // Returns what take_changes() has found about the pods that are not ready.
+    sources::UnreadyChanges take_unready() { return std::exchange(unready_changes_, {}); }
     [[nodiscard]] Problems problems() const;
 
 private:
@@ -46,12 +48,14 @@ private:
     struct Service {
         std::set<std::string> slices;  // keys
         Instances instances;
-        std::string name;  // of these, in lower case
+        std::string name;               // of these, in lower case
+        std::set<std::string> unready;  // the paths that its other pods would have
     };
     struct Findings {
         std::string fault;
         std::string awaited;  // the name of a service with a pod that is not ready
         sources::LeftOut left_out;
+        std::set<std::string> unready;  // as in Service
     };
 
     void touch(Resource resource, const Object& object, bool exists);
@@ -60,7 +64,10 @@ private:
     void note_problem(const std::string& key, const Service& service, Findings found);
     void note_name(const std::string& key, Service& service);
     [[nodiscard]] coord::Parsed<std::uint16_t> choose_port(const Object& slice) const;
-    void add_instances(const Object& slice, const ServiceDefinition& service, Instances& to) const;
+    void add_instances(const Object& slice,
+                       const ServiceDefinition& service,
+                       Instances& to,
+                       Findings& found) const;
 
     Settings config_;
     std::map<Resource, std::map<std::string, Object>> objects_;  // by key
@@ -70,6 +77,7 @@ private:
     std::map<std::string, std::set<std::string>> keys_by_name_;
     std::set<std::string> merged_names_;  // of Services in several namespaces
     bool are_all_changed_ = false;        // a node has changed
+    sources::UnreadyChanges unready_changes_;
 };
 
 }  // namespace agent::kubernetes

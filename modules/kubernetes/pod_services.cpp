@@ -219,7 +219,9 @@ void PodServices::pass_on() {
         has_failed = has_failed || progress.failures > 0;
     }
     if (!is_current) return node_.set_outdated(has_failed);
-    node_.take(followed_.take_changes(), std::exchange(has_listed_, false));
+    const auto changes = followed_.take_changes();
+    node_.take_unready(followed_.take_unready());
+    node_.take(changes, std::exchange(has_listed_, false));
     node_.set_current(server_);
 }
 

@@ -225,6 +225,7 @@ class Mock(Serving, http.server.ThreadingHTTPServer):
     def __init__(self, *addresses):
         super().__init__(("127.0.0.1", 0), MockRequest)
         self.version, self.addresses = 1, addresses
+        self.unready = set()  # those of the addresses whose pods are not ready
         self.watches = queue.Queue()  # A queue for each open watch. It sends what it gets from there, and ends.
         self.between_pages = None  # the addresses that the Service gets after the next first page
         self.garbage = None  # the answer to each list
@@ -246,13 +247,13 @@ class Mock(Serving, http.server.ThreadingHTTPServer):
 
     def page(self, number):
         address = self.addresses[number]
-        pod = self.name_pod(address)
+        pod, is_ready = self.name_pod(address), address not in self.unready
         more = {"continue": f"{self.version}/{number + 1}+="} if number + 1 < len(self.addresses) else {}
         return {"kind": "EndpointSliceList", "apiVersion": "discovery.k8s.io/v1", "metadata": {"resourceVersion": str(self.version), **more}, "items": [{
             "metadata": {"name": pod, "namespace": "shop", "uid": pod, "resourceVersion": str(self.version),
                          "labels": {"kubernetes.io/service-name": "web", "roster.name": "web"}},
             "addressType": "IPv4", "ports": [{"name": "", "protocol": "TCP", "port": 8080}],
-            "endpoints": [{"addresses": [address], "conditions": {"ready": True, "serving": True, "terminating": False}, "nodeName": "node1",
+            "endpoints": [{"addresses": [address], "conditions": {"ready": is_ready, "serving": is_ready, "terminating": False}, "nodeName": "node1",
                            "targetRef": {"kind": "Pod", "namespace": "shop", "name": pod}}]}]}
 
     def kubeconfig(self, path):

@@ -202,6 +202,28 @@ class Sources(Case):
             self.assertEqual(len(pods.ports()), 4)
             self.assertNotIn(first, pods.agent.addresses("web.service.roster.internal"))
 
+    def test_pods_that_are_listed_as_not_ready_are_not_held(self):
+        with Pods(4) as pods:
+            def relist_with_one_ready():
+                pods.api.unready = set(list(pods.listeners)[1:])
+                pods.relist(*pods.listeners)
+                wait_until("only the ready pod is left", lambda: len(pods.ports()) == 1 and "source_shrunk" not in pods.problems(), 30)
+
+            relist_with_one_ready()
+            pods.api.unready = set()
+            pods.relist(*pods.listeners)
+            wait_until("all are back", lambda: len(pods.ports()) == 4, 30)
+            pods.relist()
+            wait_until("they are held", lambda: "source_shrunk" in pods.problems(), 30)
+            self.assertEqual(len(pods.ports()), 4)
+            relist_with_one_ready()
+
+    def test_missing_pods_are_held_although_most_others_are_not_ready(self):
+        with Pods(10) as pods:
+            pods.api.unready = set(list(pods.listeners)[3:])
+            pods.relist(*pods.api.unready)
+            wait_until("only the missing ones are held", lambda: len(pods.ports()) == 3 and "source_shrunk" in pods.problems(), 30)
+
     def test_a_writer_that_is_elected_again_goes_on_holding(self):
         with Pods(3) as pods:
             follower = pods.followers[0]

@@ -138,7 +138,8 @@ void ExternalSource::hold_missing() {
             if (!is_own(instance) || find_label(record.meta(), external_source_key) != source_)
                 continue;
             auto path = instance_path(record.service(), record.id(), record.node());
-            if (held_.contains(path) || removed_.contains(path)) continue;
+            const bool is_unready = unready_.contains(path) && !wanted_.contains(path);
+            if (is_unready || held_.contains(path) || removed_.contains(path)) continue;
             ++all;
             if (!wanted_.contains(path)) missing.emplace(std::move(path), instance);
         }
@@ -201,6 +202,20 @@ void ExternalSource::take(const InstanceChanges& changes, bool is_from_list) {
     if (is_writing_ && is_doubted) hold_missing();
     if (is_writing_ && !is_doubted) removed_.insert(gone.begin(), gone.end());
     write_soon();
+}
+
+void ExternalSource::take_unready(const UnreadyChanges& changes) {
+    for (const auto& [path, is_unready] : changes) {
+        if (!is_unready) {
+            unready_.erase(path);
+            continue;
+        }
+        unready_.insert(path);
+        if (const auto held = held_.find(path); held != held_.end()) {
+            const auto& record = held->second.record;
+            guard_.release_replaced(std::string(record.service()), record.znode(), {});
+        }
+    }
 }
 
 void ExternalSource::take_nodes(const NodeChanges& changes) {

@@ -51,6 +51,7 @@ inline std::string source_lock(std::string_view node) {
 
 using InstanceChanges = std::map<std::string, std::optional<InstanceRecord>>;  // by path
 using NodeChanges = std::map<std::string, std::optional<NodeRecord>>;          // by name
+using UnreadyChanges = std::map<std::string, bool>;  // by path: whether it is listed as not ready
 
 struct SourceOptions {
     std::string node;
@@ -73,6 +74,8 @@ public:
     // An instance that names no node is on the source's own.
     // `is_from_list`: the source has not told of these removals; its complete list lacks the instances.
     void take(const InstanceChanges& changes, bool is_from_list);
+    // An instance that is not ready gets no znode, but is not missing. Call this before take().
+    void take_unready(const UnreadyChanges& changes);
     void take_nodes(const NodeChanges& changes);
     // Call it when the source has given all instances, and follows their changes. `address`: of the
     // other system.
@@ -125,6 +128,7 @@ private:
     std::map<std::string, std::string> refusals_;        // by path
     std::map<std::string, catalog::InstanceView> held_;  // by path; all that `guard_` has held
     std::set<std::string> removed_;  // paths that are gone for sure, until that is written
+    std::set<std::string> unready_;  // paths
     catalog::Guard guard_;
     catalog::GuardProbes probes_;
     coord::Loop verifying_{client_.io(), "source", {}, [this] { write_unseen(); }};
