@@ -293,14 +293,50 @@ class Copies(Case):
         self.external("new-roster", 9000, name="print")
         self.external("old-consul", 9001, self.new, name="scan")
         self.external("agent", 9002, self.new, name="fax")
-        for node, datacenter, checks in (("far-roster", "dc2", []), ("agent-roster", "dc1", [{"CheckID": "serfHealth", "Name": "Serf"}])):
-            self.consul.put("/v1/catalog/register", {"Node": node, "Address": self.a, "NodeMeta": {"roster-bridge": datacenter}, "Checks": checks})
+        self.consul.put("/v1/catalog/register", {"Node": "far-roster", "Address": self.a, "NodeMeta": {"roster-bridge": "dc2"}})
+        host = self.enterContext(Consul("agent-roster", self.a, join=self.consul, config={"node_meta": {"roster-bridge": "dc1"}}))
+        self.addCleanup(host.leave)
+        wait_until("the agent's node has the mark", lambda: self.consul.get("/v1/catalog/nodes?node-meta=roster-bridge:dc1").json(), 30)
         self.bridge(url=relay.url)
         self.await_problem("consul_left_out", "the bridge did not create")
         self.await_problem("import_refused", "old-consul")
         self.cross()
         self.assertEqual(written(relay), {"old-consul-roster", "here-roster"})
         self.assertEqual(sorted(entries(self.new)), ["new"])
+
+    def test_a_host_that_has_not_joined_leaves_the_copies_of_the_cluster_alone(self):
+        bridge = self.bridge()
+        self.await_whole()
+        relay = self.enterContext(Relay(self.consul))
+
+        def restart_alone(direction):
+            settings = {"url": relay.url, "token": self.token, "direction": direction}
+            if self.new.node == "alone":
+                self.new.terminate()
+            self.new = self.start(consul_bridge.agent(self.folder, "alone", consul=settings, data_dir=self.folder / "data"))
+
+        restart_alone("both")
+        self.await_problem("consul_left_out", "is alone")
+        restart_alone("from-consul")  # A trial does not make the copies its own.
+        self.await_equal(lambda: healthy(self.new), [("old-consul", 8001)])
+        restart_alone("both")
+        self.await_problem("consul_left_out", "is alone")
+        self.assertEqual(relay.writes, [])
+        self.assertEqual(healthy(self.consul), [("new-roster", 8002), ("old", 8001)])
+
+        bridge.stop()
+        for node in ("new-roster", "new", "bridge"):
+            self.consul.put("/v1/catalog/deregister", {"Node": node})
+        self.cross()
+        self.await_equal(lambda: [line for line in self.status() if line["Problem"] == "consul_left_out"], [])
+
+    def test_a_single_host_that_has_run_the_bridge_removes_old_copies_after_a_restart(self):
+        self.new = self.start(consul_bridge.agent(self.folder, "alone", consul={"url": self.consul.url, "token": self.token}))
+        self.cross()
+        self.new.kill()
+        self.consul.put("/v1/catalog/register", {"Node": "gone-roster", "Address": self.a, "NodeMeta": {"roster-bridge": "dc1"}})
+        self.new.start()
+        self.await_equal(lambda: "gone-roster" in nodes(self.consul), False, 30)
 
     def test_an_instance_that_cannot_be_copied_is_named(self):
         for number in range(12):
@@ -653,6 +689,16 @@ class Removal(Case):
 
         self.assertEqual((refused.returncode, "another cluster" in refused.stderr), (1, True), refused.stderr)
         self.assertLessEqual(set(copies) - {"bridge"}, set(nodes(self.new)))
+
+    def test_a_host_outside_the_cluster_removes_its_copies_only_by_force(self):
+        bridge = self.bridge()
+        self.await_whole()
+        bridge.terminate()
+        self.new = self.start(consul_bridge.agent(self.folder, "alone"))
+
+        for words, code, has_copy in (([], 1, True), (["--force"], 0, False)):
+            done = self.remove(self.consul.url, *words)
+            self.assertEqual((done.returncode, "new-roster" in nodes(self.consul)), (code, has_copy), done.stderr)
 
     def test_it_removes_all_copies_once_no_agent_bridges(self):
         bridge = self.bridge()

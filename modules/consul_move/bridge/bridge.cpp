@@ -2,11 +2,13 @@
 #include "modules/consul_move/bridge/bridge.hpp"
 
 #include "agent/base/model/bridged_node.hpp"
+#include "agent/base/model/imported_node.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/net/api_error.hpp"
 #include "agent/base/net/http_client.hpp"
 #include "agent/base/net/url.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
+#include "agent/discovery/catalog/saved_catalog.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/registry/registrar.hpp"
 #include "agent/discovery/sources/api_calls.hpp"
@@ -59,6 +61,17 @@ std::string explain_read(const sources::ApiReply& reply) {
         return "it is a Roster agent, but consul.url must point to a Consul agent";
     // Without a leader, Consul holds a query back.
     return reply.outcome.why() + (reply.is_silent ? ", or has no leader" : "");
+}
+
+// Whether no other agent uses this core, and its bridge has never written to Consul.
+bool is_new_host(const catalog::Catalog& catalog) {
+    const auto own = catalog.find_node(sources::bridge_node);
+    if (own && sources::find_label(own->record.meta, source_scope_key) != scope_from_consul)
+        return false;
+    catalog::SavedCatalog known;
+    catalog.save(known);
+    const auto has_agent = [](const auto& node) { return !node->record.external; };
+    return std::ranges::count_if(known.nodes, has_agent) <= 1;
 }
 
 }  // namespace
@@ -260,12 +273,20 @@ void Bridge::publish(const catalog::Publication& publication) {
 
 // ---- writing
 
+// A host often gets its cluster's settings before it joins. It must not remove that cluster's copies.
+bool Bridge::may_begin() {
+    if (owns_copies_ || config_.only_reads) return true;
+    unknown_copy_ = is_new_host(catalog_) ? plan_.find_unknown_copy() : "";
+    owns_copies_ = unknown_copy_.empty();
+    return owns_copies_;
+}
+
 void Bridge::pass_on() {
     for (const auto& name : std::exchange(changed_, {}))
         plan_.take_roster(name, list_entries(catalog_.find_service(name).get()));
     for (const auto& name : std::exchange(changed_nodes_, {}))
         plan_.take_roster_node(name, to_host(catalog_.find_node(name).get()));
-    if (!knows_roster_ || index_ == 0) return;
+    if (!knows_roster_ || index_ == 0 || !may_begin()) return;
     if (Clock::now() < made_way_ + making_way_lasts) return passing_.wake_after(write_again_after);
     const auto changes = plan_.take_changes();
     node_.take_nodes(changes.nodes);
@@ -338,6 +359,15 @@ Problems Bridge::problems() const {
                                  fault_),
              .next_here = "runuser -u roster -- roster validate"});
     }
+    if (!unknown_copy_.empty())
+        all.push_back(
+            {.name = "consul_left_out",
+             .text = "the bridge does not copy anything, because this host is alone, and "
+                     "another bridge has written the node " +
+                     unknown_copy_ +
+                     " in Consul. Join that bridge's cluster. If that cluster no longer exists, "
+                     "deregister its nodes in Consul",
+             .next_here = "roster join --help"});
     const bool makes_way = Clock::now() < made_way_ + making_way_lasts + 2 * write_again_after;
     if (!node_.may_write() && !makes_way) return all;
     const auto lasting = std::ranges::find_if(refusals_, [now = Clock::now()](const auto& one) {

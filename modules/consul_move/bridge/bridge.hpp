@@ -74,6 +74,7 @@ private:
     void lose_consul();
     void read_again();
     void expect_read();
+    bool may_begin();
     void pass_on();
     void begin_writes();
     void make_way();
@@ -84,6 +85,8 @@ private:
     const catalog::Catalog& catalog_;
     const Settings config_;
     const std::string datacenter_;
+    bool owns_copies_ = false;  // those in Consul that have the mark of its datacenter
+    std::string unknown_copy_;  // a node of Consul that makes it doubt that
     BridgePlan plan_;
     sources::ExternalSource node_;
 

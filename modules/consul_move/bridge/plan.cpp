@@ -120,6 +120,16 @@ void BridgePlan::take_roster_node(const std::string& name, std::optional<EntryHo
         named_in_consul_[key] = to_consul_host(std::move(*host), datacenter_);
 }
 
+std::string BridgePlan::find_unknown_copy() const {
+    for (const auto& [key, node] : consul_) {
+        const auto host =
+            key.ends_with(roster_suffix) ? key.substr(0, key.rfind(roster_suffix)) : key;
+        if (node->is_own && !roster_hosts_.contains(key) && !roster_hosts_.contains(host))
+            return node->host.name;
+    }
+    return {};
+}
+
 RosterChanges BridgePlan::take_changes() {
     for (const auto& [instance, name] : std::exchange(clashes_, {})) changed_.insert(name);
     for (const auto& name : changed_)

@@ -48,6 +48,8 @@ public:
     void take_roster(const std::string& service, Entries entries);
     void take_roster_node(const std::string& name, std::optional<EntryHost> host);
     [[nodiscard]] const ConsulNodes& consul() const { return consul_; }
+    // Returns a node of Consul with our mark whose host Roster lacks; empty if there is none.
+    [[nodiscard]] std::string find_unknown_copy() const;
 
     // Decides about the services that have changed. Call it before list_writes().
     RosterChanges take_changes();

@@ -1,6 +1,7 @@
 // Tested by: tests/system/bridge_test.py
 #include "agent/base/model/bridged_node.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/imported_node.hpp"
 #include "agent/cli/api_client.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/console.hpp"
@@ -22,6 +23,7 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -85,6 +87,22 @@ int complain_of_unknown_losses(const Console& console,
                                       : ApiFailure{failure.code, text});
 }
 
+// Fails if another cluster may have written Consul's copies. This one cannot tell who needs those.
+std::optional<ApiFailure> check_own_copies(const ApiClient& api, const bridge::ConsulNodes& nodes) {
+    if (std::ranges::none_of(nodes, [](const auto& one) { return one.second->is_own; }))
+        return std::nullopt;
+    const auto scopes =
+        read_objects(get_whole(api, "/v1/catalog/nodes?consistent"), [](const JsonReader& node) {
+            return std::pair(node.text("Node"), node.inner("Meta").text(source_scope_key));
+        });
+    if (const auto* failure = std::get_if<ApiFailure>(&scopes)) return *failure;
+    for (const auto& [name, scope] : std::get<0>(scopes))
+        if (name == sources::bridge_node && scope != scope_from_consul) return std::nullopt;
+    return ApiFailure{exit_failed,
+                      "this cluster has no record of a bridge that writes to Consul, so the copies "
+                      "there may belong to another cluster. Only --force removes them from here"};
+}
+
 // `theirs` is empty if Consul is gone. A Consul that has only its servers left has no clients.
 int refuse_to_hurt(const Console& console,
                    const ApiClient& api,
@@ -95,6 +113,8 @@ int refuse_to_hurt(const Console& console,
         return complain_of_unknown_losses(console, *failure, options);
     const auto& ours = std::get<AnsweredInstances>(asked);
     if (const auto failure = theirs ? check_bridged_consul(*theirs, ours) : std::nullopt)
+        return complain_of_unknown_losses(console, *failure, options);
+    if (const auto failure = theirs ? check_own_copies(api, theirs->nodes) : std::nullopt)
         return complain_of_unknown_losses(console, *failure, options);
     auto losses = describe_loss("Roster's clients",
                                 list_needed_copies(ours, theirs ? &theirs->instances : nullptr));
