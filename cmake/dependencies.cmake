@@ -56,7 +56,7 @@ set_property(TARGET PkgConfig::re2 PROPERTY INTERFACE_COMPILE_OPTIONS)
 # libraft 0.15 loses acknowledged writes. 0.23 may change the ownership of memory in raft_step().
 find_path(RAFT_INCLUDE raft.h)
 if(NOT RAFT_INCLUDE OR NOT RAFT_LIBRARY)
-  message(FATAL_ERROR "libraft is missing: ${hint} libraft-dev (from bookworm-backports on Debian 12)")
+  message(FATAL_ERROR "libraft is missing: ${hint} libraft-dev of Debian 13")
 endif()
 foreach(part MAJOR MINOR RELEASE)
   file(STRINGS ${RAFT_INCLUDE}/raft.h line REGEX "define RAFT_VERSION_${part} ")
@@ -69,7 +69,7 @@ set(RAFT_VERSION ${RAFT_MAJOR}.${RAFT_MINOR}.${RAFT_RELEASE})
 if(RAFT_VERSION VERSION_LESS 0.22.1 OR RAFT_VERSION VERSION_GREATER_EQUAL 0.23)
   message(FATAL_ERROR
     "libraft ${RAFT_VERSION} is not supported: Roster needs >= 0.22.1 and < 0.23 (older versions lose "
-    "acknowledged writes). ${hint} libraft-dev from bookworm-backports (Debian 12) or Debian 13")
+    "acknowledged writes). ${hint} libraft-dev of Debian 13")
 endif()
 add_library(raft INTERFACE)
 target_include_directories(raft INTERFACE ${RAFT_INCLUDE})

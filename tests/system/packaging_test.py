@@ -68,13 +68,66 @@ class Packaging(unittest.TestCase):
         self.fake("apt-get", 'echo apt-get "$@" >> "$CALLS"')
         self.fake("apt-cache", 'echo " libraft-dev | 0.15.0-1 | somewhere bookworm/main amd64 Packages"')
         self.fake("sudo", 'echo sudo "$@" >> "$CALLS"; exec "$@"')
-        self.fake("tee", "cat >/dev/null")
         done, calls = self.install_deps()
         self.assertEqual(done.returncode, 3)
         last = done.stderr.strip().splitlines()[-1]
         self.assertIn("libraft-dev 0.22.1", last)
         self.assertNotIn("install -y", calls)
         self.assertEqual("sudo" in calls, os.geteuid() != 0)
+
+    def on_debian_12(self, libraft="0.15.0-1", update="true", build='touch "$3/libraft.deb"'):
+        """Runs a copy of install-deps where libraft is missing, and apt offers this version. Returns it, and its calls."""
+        self.fake("dpkg-query", 'case "$*" in *libraft-dev*) exit 1;; esac; exec /usr/bin/dpkg-query "$@"')
+        self.fake("apt-cache", f'echo "libraft-dev | {libraft} | somewhere Packages"')
+        self.fake("apt-config", f"echo $2={self.directory}/")
+        self.fake("apt-get", f"""case $* in
+            indextargets*) echo 'file:/security/|bookworm-security|Debian|main'; echo 'file:/mirror/|bookworm|Debian|main';;
+            update*) {update};;
+            *--simulate) ;;
+            *) echo "$@" >>calls;; esac""")
+        self.fake("sudo", 'exec "$@"')
+        self.fake("../packaging/build-libraft", f'echo build "$1" >>calls; {build}')
+        script = shutil.copy(ROOT / "packaging/install-deps", self.directory / "packaging")
+        calls = self.directory / "calls"
+        calls.write_text("")
+        done = subprocess.run([script], env={"PATH": f"{self.directory / 'bin'}:/usr/bin:/bin"}, capture_output=True, text=True, timeout=60)
+        return done, calls.read_text()
+
+    def test_libraft_is_built_only_if_apt_offers_no_suitable_one(self):
+        for offered, wanted in (("0.15.0-1", "^install .* debhelper .*\nbuild file:/mirror/\ninstall .*/libraft.deb$"),
+                                ("0.22.1-1~bpo12+1", "^install .* libraft-dev=0.22.1-1~bpo12.1$")):
+            done, calls = self.on_debian_12(offered)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertRegex(calls, wanted)
+
+    def test_nothing_follows_a_failed_build_of_libraft(self):
+        done, calls = self.on_debian_12(build="exit 1")
+        self.assertEqual((done.returncode, calls.splitlines()[-1]), (1, "build file:/mirror/"))
+
+    def test_only_our_own_source_of_backports_is_disabled_and_only_if_it_fails(self):
+        source = self.directory / "bookworm-backports.sources"
+        ours = "Types: deb\nURIs: file:/mirror/\nSuites: bookworm-backports\nComponents: main\nSigned-By: /keyring.gpg\n"
+        dead = f"if [ -e {source} ]; then echo 'E: bookworm-backports has no Release file' >&2; exit 100; fi"
+        for text, update, code, stays in ((ours, dead, 0, False), (ours, "true", 0, True), (ours, "exit 100", 1, True),
+                                          (ours.replace("main", "main contrib"), dead, 1, True)):
+            source.write_text(text)
+            done, _ = self.on_debian_12(update=update)
+            self.assertEqual((done.returncode, source.exists()), (code, stays), done.stderr)
+
+    def test_a_missing_or_changed_source_of_libraft_is_refused(self):
+        pool = self.directory / "changed/pool/main/r/raft"
+        pool.mkdir(parents=True)
+        (pool / "raft_0.22.1-1.dsc").write_text("changed")
+        for mirror, said in (("missing", "not found"), ("changed", "Hash Sum mismatch")):
+            done = subprocess.run([ROOT / "packaging/build-libraft", f"file:{self.directory}/{mirror}", "amd64", self.directory],
+                                  capture_output=True, text=True, timeout=60)
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, f"(?s){said}.*has not delivered raft_0.22.1-1.dsc")
+
+    def test_the_container_has_the_scripts_that_install_deps_runs(self):
+        copied = re.search(r"COPY (.*) /source/packaging/", (ROOT / "packaging/Containerfile").read_text())[1].split()
+        code = re.sub(r"(?m)(^| )#.*", "", (ROOT / "packaging/install-deps").read_text())
+        self.assertEqual(set(copied), set(re.findall(r"packaging/[\w-]+", code)))
 
     def test_it_says_what_it_will_install_before_it_calls_apt(self):
         self.fake("dpkg-query", 'case "$*" in *libgmock-dev|*" chromium") exit 1;; esac; exec /usr/bin/dpkg-query "$@"')
