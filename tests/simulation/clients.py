@@ -25,7 +25,7 @@ async def sleep_until_multiple(world: World, seconds: float) -> None:
 
 
 async def look_up(host: Host, name: str) -> tuple[list[str], int]:
-    """Returns the addresses in the answer of the host's agent, and their TTL."""
+    """Returns the addresses in the answer of the host's agent, and its TTL. That of an empty answer is the last field of the SOA record."""
     labels = f"{name}.roster.internal.".split(".")
     query = b"\0\1\0\0\0\1\0\0\0\0\0\0" + b"".join(bytes([len(label)]) + label.encode() for label in labels) + b"\0\1\0\1"
     with contextlib.closing(Connection.dial(host.world.simulator, host.name, address="127.0.0.1", port=8600, is_udp=True)) as resolver:
@@ -33,7 +33,8 @@ async def look_up(host: Host, name: str) -> tuple[list[str], int]:
         await resolver.wait_for(lambda: resolver.buffer)
     answer = resolver.buffer
     records = [answer[len(query) + 16 * place:] for place in range(answer[7])]  # Their names are pointers of two octets.
-    return sorted(socket.inet_ntoa(record[12:16]) for record in records), int.from_bytes(records[0][6:10]) if records else 0
+    ttl = records[0][6:10] if records else answer[-4:] if answer[9] else b""
+    return sorted(socket.inet_ntoa(record[12:16]) for record in records), int.from_bytes(ttl)
 
 
 class Client:
@@ -126,7 +127,7 @@ class Client:
                 knows_role = instance.host is self.host or truth.is_settled(self.host) or was_taken_out
                 if instance.service == self.service and instance.host.address not in self.addresses and knows_role:
                     instance.left_out[self.host] = world.now
-            self.expires = world.now + (ttl - 0.1 if self.way == "dns" or not self.addresses else math.inf)
+            self.expires = world.now + (0 if not self.addresses else ttl - 0.1 if self.way == "dns" else math.inf)
         return [(address, self.port) for address in self.addresses]
 
 

@@ -9,6 +9,7 @@ import outside
 import truth
 from clients import Client, contend_for_lock
 from comparisons import watch_active_site, watch_exclusive_name, watch_primary, watch_printer, watch_status
+from guarantees import DEFAULTS
 from outage_judge import Alert
 from simulator import Result
 from world import Host, Instance, Site, World
@@ -20,12 +21,14 @@ PROGRAM = "/bin/true"
 UPSTREAMS = ("upstreams\n{{#services}}{{#instances}}{{^draining}}{{name}} {{address}} {{port}} {{#backup}}backup{{/backup}}\n"
              "{{/draining}}{{/instances}}{{/services}}")
 RECOVERY = 30  # seconds for which a job waits for the services of a host
+CHECK_TIMEOUT = 10  # the default of an HTTP check
 NOT_FOUND = 4
 DONE = Result(0, "", "")
 Run = Callable[..., Awaitable[Result]]  # runs a command on a host
 
 
 def write_settings(host: Host) -> None:
+    """A time that has its default is left out, so that the judge notices if the agents have another default."""
     world, site, folder, settings = host.world, host.site, host.folder, host.world.plan.settings
     text = f"""
         node = "{host.node}"
@@ -35,11 +38,12 @@ def write_settings(host: Host) -> None:
         leave_on_terminate = false
         log.level = "{world.log_level}"
         http.listen = ["unix:{folder}/http.sock"]
-        dns = {{ name_links = false, ttl = "{settings.ttl}s" }}
-        coord.session_timeout = "{settings.session}s"
+        dns.name_links = false
         checks.keep_flapping_out = "{settings.kept_out}s"
         command = [{{ name = "restart", run = ["{PROGRAM}", "restart", "{{service}}"], params = {{ service = "[a-z]+" }}, recovery = "{RECOVERY}s" }}]
         """
+    text += f'dns.ttl = "{settings.ttl}s"\n' * (settings.ttl != DEFAULTS.ttl)
+    text += f'coord.session_timeout = "{settings.session}s"\n' * (settings.session != DEFAULTS.session)
     if not world.has("invited"):
         role = f'secret_file = "{folder}/secret"' if host in site.servers else f'token_file = "{folder}/token"'
         text += f"cluster = {{ servers = {json.dumps([server.address for server in site.servers])}, {role} }}\n"
@@ -56,8 +60,10 @@ def write_settings(host: Host) -> None:
         text += f'connections = {{ virtual = true, close_dead = {json.dumps(world.has("connections"))}, close_hung = "{close_hung}s" }}\n'
     if world.has("balancer") and host in site.client_hosts:
         (folder / "upstreams.mustache").write_text(UPSTREAMS)
+        sixth = round(1000 * settings.wait / 6)
+        wait = f', wait_min = "{sixth}ms", wait_max = "{5 * sixth}ms"' * (settings.wait != DEFAULTS.wait)
         text += (f'sink = [{{ name = "edge", kind = "template", services = ["*"], template = "{folder}/upstreams.mustache", into = "{folder}/upstreams", '
-                 f'reload = ["{PROGRAM}", "reload"], wait_max = "1s" }}]\n')
+                 f'reload = ["{PROGRAM}", "reload"]{wait} }}]\n')
     if any(instance.service == "web" for instance in host.instances):
         text += f'files = [{{ set = "web", services = ["web"], into = {{ "web.conf" = "{folder}/web.conf" }}, reload = ["{PROGRAM}", "restart", "web"] }}]\n'
     text += "".join(source.configure(host) for source in site.sources if host in source.followers)
@@ -67,8 +73,10 @@ def write_settings(host: Host) -> None:
 
 
 def declare(instance: Instance) -> str:
-    half = instance.host.world.plan.settings.check // 2
-    times = f'interval = "{half}s", timeout = "{half}s"'
+    plan = instance.host.world.plan
+    interval = plan.interval or plan.settings.check // 2
+    timeout = plan.settings.check - interval
+    times = f'interval = "{interval}s"' + f', timeout = "{timeout}s"' * (timeout != CHECK_TIMEOUT)
     checks = {"http": f'{{ http = "http://127.0.0.1:{instance.port}/", {times} }}', "": "",
               "role": f'{{ tcp = ":{instance.port}", {times} }}, {{ args = ["{PROGRAM}", "role"], tag = "primary", {times} }}'}
     meta = 'meta.dns-none-healthy = "all"\n' * truth.answers_with_unhealthy(instance) + 'meta.dns-floor = "60"\n' * truth.has_floor(instance)
@@ -157,11 +165,16 @@ def start_clients(site: Site, service: str) -> None:
                 world.simulator.spawn(Client(host, way, service, example.port, example.check == "role").run())
 
 
-def lay_out_site(world: World, name: str, hosts: int, servers: int) -> Site:
-    site, chance = Site(name, len(world.sites) + 1), world.chance
+def add_site(world: World, name: str, hosts: int, servers: int) -> Site:
+    site = Site(name, len(world.sites) + 1)
     world.sites.append(site)
     site.hosts = [Host(world, site, f"{name}{number}") for number in range(1, hosts + 1)]
     site.servers = site.hosts[:servers]
+    return site
+
+
+def lay_out_site(world: World, name: str, hosts: int, servers: int) -> Site:
+    site, chance = add_site(world, name, hosts, servers), world.chance
     site.client_hosts = list(dict.fromkeys([site.hosts[-1], chance.choice(site.hosts)]))
     services = [("web", max(3, hosts // 2), "http"), ("api", 2, "tcp"), ("solo", 1, ""), *[("db", 2, "role")] * world.has("primary")]
     services += [("far", 1, "http")] if world.has("failover") and len(world.sites) == len(world.plan.sites) else []  # Only the last site has it.
@@ -233,10 +246,8 @@ async def link(one: Site, other: Site) -> Result:
     return invited if invited.code else await find_console(other).roster("sites", "join", invited.out.strip())
 
 
-async def set_up(world: World) -> None:
+async def start_sites(world: World) -> None:
     world.programs = {"alert": record_alert, "role": tell_role, "reload": reload_balancer, "restart": restart_service}
-    for name, size in zip(SITES, world.plan.sites):
-        lay_out_site(world, name, *size)
     for host in world.hosts:
         host.apply()
     await asyncio.gather(*(start_site(world, site) for site in world.sites),
@@ -245,6 +256,12 @@ async def set_up(world: World) -> None:
         for other in world.sites[:number]:
             await persist(lambda: link(other, site))
             site.links[other] = other.links[site] = True
+
+
+async def set_up(world: World) -> None:
+    for name, size in zip(SITES, world.plan.sites):
+        lay_out_site(world, name, *size)
+    await start_sites(world)
     for site in world.sites if world.has("failover") else []:
         site.rules = dict.fromkeys(["web", "solo", "far", *["db"] * world.has("primary")], True)
         await persist(lambda: site.servers[0].roster("sites", "failover", *site.rules))

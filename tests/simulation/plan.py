@@ -28,6 +28,7 @@ class Plan(NamedTuple):
     features: frozenset[str]
     settings: Settings
     steps: tuple[Step, ...]
+    interval: int = 0  # of checks; 0: half of `settings.check`. The rest of that is their timeout.
 
     def describe(self) -> str:
         sites = ", ".join(f"{hosts} hosts with {servers} servers" for hosts, servers in self.sites)

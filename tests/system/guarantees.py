@@ -37,5 +37,8 @@ class Settings(NamedTuple):
         return self.patience * eval(TABLE[event][column], names)
 
 
+DEFAULTS = Settings(check=2 + 10)  # The common cases have a check every 2 s, with the default timeout.
+
+
 def is_seen(event: str, way: str) -> bool:
     return TABLE[event][way] != "unseen"

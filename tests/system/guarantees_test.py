@@ -9,12 +9,11 @@ import re
 import unittest
 
 import cases
-from guarantees import COLUMNS, MANUAL, TABLE, Settings
+from guarantees import COLUMNS, DEFAULTS, MANUAL, TABLE, Settings
 
 ROOT = MANUAL.parents[1]
 TESTS = ROOT / "tests"
 GUARANTEES, MATURITY = MANUAL.read_text(), (ROOT / "docs/maturity.md").read_text()
-DEFAULTS = Settings(check=2 + 10)  # The common cases have a check every 2 s, with the default timeout.
 
 
 def section(heading: str) -> str:
