@@ -4,13 +4,16 @@ import collections
 import concurrent.futures
 import ctypes
 import dataclasses
+import json
 import multiprocessing
 import os
+import pathlib
 import signal
 import sys
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
 
 from goals import list_goals
 from history import CRASH, Outcome, play
@@ -130,6 +133,28 @@ def search(seeds: Iterable[int], program: str, seconds: float = float("inf")) ->
                 worker.terminate()
 
 
+class Summary(NamedTuple):
+    """What a seed adds to the totals."""
+
+    seed: int
+    host_days: float
+    reached: list[str]
+    has_failed: bool
+    known: list[str]
+
+    def save(self, folder: pathlib.Path) -> None:
+        (folder / f"{self.seed}.json").write_text(json.dumps(self._asdict()))
+
+
+def summarise(seed: int, outcome: Outcome) -> Summary:
+    known = sorted(set(map(find_known, outcome.violations)) - {""})
+    return Summary(seed, outcome.hosts * outcome.seconds / 86400, sorted(outcome.reached), bool(list_new(outcome)), known)
+
+
+def load_summaries(folder: pathlib.Path) -> list[Summary]:
+    return [Summary(**json.loads(file.read_text())) for file in folder.glob("[0-9]*.json")]
+
+
 @dataclasses.dataclass
 class Totals:
     seeds: int = 0
@@ -139,12 +164,15 @@ class Totals:
     known: dict[str, list[int]] = dataclasses.field(default_factory=lambda: collections.defaultdict(list))  # the seeds that have met each fault
 
     def add(self, seed: int, outcome: Outcome) -> None:
+        self.count(summarise(seed, outcome))
+
+    def count(self, summary: Summary) -> None:
         self.seeds += 1
-        self.host_days += outcome.hosts * outcome.seconds / 86400
-        self.reached |= outcome.reached
-        self.failed += [seed] if list_new(outcome) else []
-        for text in set(map(find_known, outcome.violations)) - {""}:
-            self.known[text].append(seed)
+        self.host_days += summary.host_days
+        self.reached.update(summary.reached)
+        self.failed += [summary.seed] * summary.has_failed
+        for text in summary.known:
+            self.known[text].append(summary.seed)
 
     def list_missed(self) -> list[str]:
         return sorted(list_goals() - self.reached)

@@ -8,6 +8,7 @@ import os
 import pathlib
 import runpy
 import subprocess
+import tempfile
 import time
 import unittest
 from unittest import mock
@@ -22,6 +23,7 @@ import sites
 from comparisons import read_addresses
 from guarantees import Settings
 from history import CRASH, Outcome, play
+from known import KNOWN
 from plan import FEATURES, Plan, Step
 from search import list_new, list_seeds, plan_seed, shrink, tell_failure
 from steps import KINDS, Turn
@@ -646,10 +648,26 @@ class Command(unittest.TestCase):
         almost = goals.list_goals() - {"step restore"}
         self.assertEqual([exit_code(goals.LONG_RUN, goals.list_goals()), exit_code(goals.LONG_RUN, almost), exit_code(goals.LONG_RUN - 1, almost)], [0, 1, 0])
 
+    def test_saved_seeds_are_reported_together_and_a_known_fault_passes(self):
+        def simulate(*arguments, violations=(), reached=()):
+            with (mock.patch("search.try_play", lambda *_: Outcome(list(violations), set(reached), [], "", 1, 1, "")), mock.patch("search.handle_stopping"),
+                  mock.patch("sys.argv", ["simulate", "--program", PROGRAM, "--trace", "--save", folder, *arguments])):
+                return runpy.run_path(str(SIMULATE))["main"]()
+
+        folder, (missed, rare, *others) = self.enterContext(tempfile.TemporaryDirectory()), sorted(goals.list_goals())
+        known = outage_judge.Violation(min(KNOWN[0].kinds), 1, "", facts=frozenset(KNOWN[0].facts))
+        codes = [simulate("--seed", "71", violations=[known], reached=others),
+                 simulate("--seed", "72", violations=[known._replace(facts=frozenset())], reached=[rare])]
+        totals = subprocess.check_output([SIMULATE, "--totals", folder], text=True)
+
+        self.assertEqual(codes, [0, 1])
+        self.assertRegex(totals, rf"\A.* 71 .*\n.*: {missed}\n2 seeds .*: 72\n\Z")
+
     def test_it_refuses_wrong_arguments(self):
         for arguments in (["--seed", "-1"], ["--seed", "x"], ["--seed", "1", "--steps", "99"], ["--trace"], ["--minutes", "0"], ["--minutes", "nan"],
                           ["--seed", "1", "--minutes", "1"], ["asan"], ["--program", "/nowhere"],
-                          ["--program", "/bin/true"], ["--having", "restor"], ["--seed", "1", "--having", "restore"]):
+                          ["--program", "/bin/true"], ["--having", "restor"], ["--seed", "1", "--having", "restore"],
+                          ["--save", "."], ["--seed", "1", "--save", "/nowhere"], ["--totals", ".", "--seed", "1"]):
             with self.subTest(arguments):
                 self.assertEqual(self.simulate(*arguments).returncode, 2)
 

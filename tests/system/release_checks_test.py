@@ -1,18 +1,22 @@
 #!/usr/bin/python3
 """tests/release-checks goes on where it was, and never passes what has not run. Here it checks a project of a few shell commands."""
 
+import os
 import pathlib
+import runpy
 import shutil
 import signal
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 import cases
 import needs
 from roster import PATIENCE, ROOT, wait_until
 
 PASSED, FAILED, LEFT = 0, 1, 3
+CHECKS = runpy.run_path(str(ROOT / "tests/release-checks"))
 FAULTY = """#include <stdlib.h>
 int main(int count, char** words) {
     char* volatile freed = malloc(1);
@@ -27,22 +31,30 @@ class ReleaseChecks(unittest.TestCase):
         needs.packages("git")
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="roster-test-")))
         self.build = self.folder / "build/asan"
-        for name in ("build/asan", "packaging", "tests"):
+        for name in ("build/asan", "tests"):
             (self.folder / name).mkdir(parents=True)
         for name in ("tests/release-checks", "tests/summary", "tests/allowed-skips", "CMakePresets.json", ".gitignore"):
             shutil.copy(ROOT / name, self.folder / name)
-        for name, script in (("install-deps", ""), ("build", "test ! -e build/broken")):
-            (self.folder / "packaging" / name).write_text(f"#!/bin/sh\n{script}\n")
-            (self.folder / "packaging" / name).chmod(0o755)
+        self.script("packaging/install-deps", "")
+        self.script("packaging/build", "test ! -e build/broken")
         self.git("init")
         self.commit()
 
-    def git(self, *arguments: str) -> None:
-        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost", *arguments], cwd=self.folder, check=True, capture_output=True)
+    def git(self, *arguments: str) -> str:
+        who = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
+        return subprocess.run(["git", *who, *arguments], cwd=self.folder, check=True, capture_output=True, text=True).stdout.strip()
 
-    def commit(self) -> None:
+    def commit(self, *new_files: str) -> str:
+        for name in new_files:
+            self.script(name, "")
         self.git("add", "-A")
         self.git("commit", "--allow-empty", "-m", "change")
+        return self.git("rev-parse", "--short=12", "HEAD")
+
+    def script(self, name: str, text: str) -> None:
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name).write_text(f"#!/bin/sh\n{text}\n")
+        (self.folder / name).chmod(0o755)
 
     def have(self, **tests: str) -> None:
         (self.build / "CTestTestfile.cmake").write_text("".join(f"add_test({name} sh -c [[echo {name} >>ran; {script}]])\n" for name, script in tests.items()))
@@ -57,13 +69,13 @@ class ReleaseChecks(unittest.TestCase):
         self.addCleanup(process.terminate)
         return process
 
-    def check(self, *arguments: str) -> int:
-        process = self.start("asan", *arguments)
+    def check(self, *arguments: str, part: str = "asan") -> int:
+        process = self.start(part, *arguments)
         self.said = process.communicate(timeout=60 * PATIENCE)[0]
         self.assertNotIn("Traceback", self.said)
         return process.returncode
 
-    def test_results_belong_to_one_commit_and_one_part(self) -> None:
+    def test_a_result_stays_when_a_commit_follows(self) -> None:
         self.have(a="true", b="true")
         self.assertEqual([self.check("--report"), self.check(), self.check(), self.check("tsan", "--report")], [LEFT, PASSED, PASSED, LEFT])
         self.assertEqual(self.ran(), ["a", "b"])
@@ -71,7 +83,67 @@ class ReleaseChecks(unittest.TestCase):
         (self.folder / "new").touch()
         self.assertEqual([self.check("--report"), self.check()], [FAILED, FAILED])
         self.commit()
-        self.assertEqual([self.check("--report"), self.check(), self.ran()], [LEFT, PASSED, ["a", "a", "b", "b"]])
+        self.assertEqual([self.check("--report"), self.check(), self.ran()], [PASSED, PASSED, ["a", "b"]])
+
+    def test_after_a_mend_only_the_failed_steps_run_and_the_report_names_commits_and_folders(self) -> None:
+        self.have(good="true", bad="test -e ../../agent/discovery/gate/mend")
+        first = self.commit()
+        self.assertEqual(self.check(), FAILED)
+        second = self.commit("agent/discovery/gate/mend", "dns/mend", "http/README.md", "docs/page", "tests/case")
+
+        self.assertEqual([self.check("--report"), self.check(), self.ran()], [FAILED, PASSED, ["bad", "bad", "good"]])
+        self.assertRegex(self.said, f"{first}: good;.*: agent/discovery, dns\n")
+        self.assertRegex(self.said, f"{second}: bad;.*: nothing\n")
+
+    def test_a_result_outlasts_its_commit(self) -> None:
+        self.have(a="true")
+        self.assertEqual(self.check(), PASSED)
+        shutil.rmtree(self.folder / ".git")
+        self.git("init")
+        self.commit("other")
+        self.assertEqual([self.check(), self.ran()], [PASSED, ["a"]])
+
+    def test_a_failed_test_that_is_renamed_runs_under_its_new_name(self) -> None:
+        self.have(former="false")
+        self.assertEqual(self.check(), FAILED)
+        self.have(renamed="true")
+        self.commit()
+        self.assertEqual([self.check(), self.ran()], [PASSED, ["former", "renamed"]])
+        self.assertIn("former", self.said)
+
+    def test_the_upgrade_runs_again_when_the_product_has_changed(self) -> None:
+        self.script("build/earlier", f"echo roster {CHECKS['LAST_VERSION']}")
+        self.enterContext(mock.patch.dict(os.environ, EARLIER_BINARY=f"{self.folder}/build/earlier"))
+        self.script("tests/bench/upgrade.py", "echo upgrade >>build/asan/ran")
+        for changed, before, runs in (("tests/system/by_hand/earlier_release.py", LEFT, 1), ("docs/page", PASSED, 1), ("coord/mend", LEFT, 2)):
+            self.commit(changed)
+            self.assertEqual([self.check("--report", part="upgrade"), self.check(part="upgrade"), len(self.ran())], [before, PASSED, runs])
+
+    def test_500_fixed_seeds_are_played_and_a_retry_plays_the_failed_one(self) -> None:
+        self.script("tests/simulate", """for seed; do :; done
+            if [ "$1" = --totals ]; then echo "played=$(wc -l <build/asan/ran)"; exit; fi
+            echo "$seed" >>build/asan/ran; test "$seed" != 77 -o -e mended""")
+        self.commit()
+        self.assertEqual([self.check(part="seeds"), self.check("--retry", part="seeds")], [FAILED, FAILED])
+        self.commit("mended")
+
+        self.assertEqual(self.check(part="seeds"), PASSED)
+        self.assertEqual(self.ran(), sorted(map(str, [*range(1, 501), 77, 77])))
+        self.assertIn("played=502", self.said)
+
+    def test_every_fuzz_target_must_run_for_two_minutes(self) -> None:
+        for name, seconds in (("whole", 120), ("short", 119)):
+            self.script(f"build/fuzz/tests/fuzz/{name}_fuzz", f'echo {name}"$1" >>build/asan/ran; echo "Done 9 runs in {seconds} second(s)"')
+            self.commit(f"tests/fuzz/{name}_fuzz.cpp")
+
+        self.assertEqual([self.check(part="fuzz"), self.check("--retry", part="fuzz")], [FAILED, FAILED])
+        self.assertEqual(self.ran(), [f"{name}-max_total_time=120" for name in ("short", "short", "whole")])
+
+    def test_coverage_is_outside_the_gate(self) -> None:
+        for option, code in (("--report", LEFT), ("--plan", PASSED)):
+            process = self.start(option)
+            parts = set(process.stdout.read().split()) & set(CHECKS["PARTS"])
+            self.assertEqual((process.wait(), parts), (code, {"asan", "tsan", "upgrade", "fuzz", "seeds"}))
 
     def test_a_failure_stays_until_it_is_retried_and_the_report_keeps_it(self) -> None:
         self.have(good="true", shaky="test -e mended")
