@@ -114,6 +114,24 @@ class Lint(unittest.TestCase):
 
         self.assertEqual(self.findings(), (1, ["coord/headers/new.hpp:2 modernize-use-nullptr"]))
 
+    def test_new_c_is_checked_as_c_also_where_the_build_does_not_compile_it(self) -> None:
+        for name in ("coord/new.c", "coord/new.h", "unbuilt/new.c"):
+            with self.subTest(name):
+                self.write(name, "#define _GNU_SOURCE\n#include <stddef.h>\n\nint* third(void* new) { return new == NULL ? NULL : new; }\n")
+                self.assertEqual(self.findings(), (0, []))
+                self.write(name, "int third(int number) { return number - number; }\n")
+                self.assertEqual(self.findings(), (1, [f"{name}:1 misc-redundant-expression"]))
+                (self.folder / name).unlink()
+
+    def test_the_quick_linters_and_clang_tidy_can_run_apart(self) -> None:
+        self.write("coord/new.cpp", "int* third() { return 0; }\n")
+        self.assertEqual(self.lint("--only", "quick")[0], 0)
+        self.assertFalse((self.folder / "build/release").exists())
+
+        self.write("modules/page/files/new.js", "export var wrong = 2;\n")
+        self.assertEqual(self.findings("--only", "quick"), (1, ["modules/page/files/new.js:1 no-var"]))
+        self.assertEqual(self.findings("--only", "tidy"), (1, ["coord/new.cpp:1 modernize-use-nullptr"]))
+
     def test_a_source_that_does_not_compile_is_never_clean(self) -> None:
         self.write("coord/old.cpp", OLD.replace("#include <cstddef>\n", "") + "int third() { return 0; }\n")
 
