@@ -8,7 +8,7 @@
 name: roster
 
 x-roster: &roster
-  image: &image roster:0.5.0
+  image: &image roster:0.6.0
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped

@@ -39,7 +39,7 @@ spec:
             matchLabels: {app: roster}
       containers:
         - name: roster
-          image: roster:0.5.0  # as you have pushed it to your registry
+          image: roster:0.6.0  # as you have pushed it to your registry
           env:
             - name: ROSTER_CLUSTER_SERVERS
               value: roster-0.roster.roster.svc,roster-1.roster.roster.svc,roster-2.roster.roster.svc

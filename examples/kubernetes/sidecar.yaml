@@ -26,7 +26,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: roster
-          image: roster:0.5.0
+          image: roster:0.6.0
           restartPolicy: Always  # A sidecar: it starts before the application, and stops after it.
           env:
             - name: ROSTER_CLUSTER_TOKEN_FILE
@@ -50,7 +50,7 @@ spec:
             - {name: token, mountPath: /etc/roster-token, readOnly: true}
       containers:
         - name: web  # Your application. It finds others at 127.0.0.1:8500 and 127.0.0.1:8600.
-          image: roster:0.5.0
+          image: roster:0.6.0
           command: [sh, -c, "hostname >/www/index.html; exec httpd -f -p 8080 -h /www"]
           volumeMounts:
             - {name: www, mountPath: /www}

@@ -4,11 +4,13 @@
 import base64
 import contextlib
 import http.client
+import http.server
 import json
 import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import tarfile
 import tempfile
@@ -16,7 +18,9 @@ import time
 import unittest
 
 import cases
+import private_host
 import roster
+from import_consul_test import mock
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
 from roster import ROOT, Agent, wait_until
@@ -73,11 +77,14 @@ class Released:
         agent.kill()
         self.expect_drains(self.start())
 
-    def test_the_snapshot_is_complete(self):
-        done = subprocess.run(["env", *self.clock, roster.BINARY, "snapshot", "restore", self.released / "snapshot",
+    def restore(self, snapshot):
+        done = subprocess.run(["env", *self.clock, roster.BINARY, "snapshot", "restore", self.released / snapshot,
                                "--config", "roster.toml", "--force"],
                               cwd=self.folder, capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_the_snapshot_is_complete(self):
+        self.restore("snapshot")
         agent = self.start()
         self.expect_everything(agent)
         self.expect_znodes(agent, "/app/seq-0000000004")
@@ -277,5 +284,95 @@ class Fourth(Third):
                    lambda: any("the tag primary" in check["Output"] for check in self.services(agent, "rpc")["rpc"][1].values()))
 
 
+class Printer(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response_only(200 if self.headers["X-Tray"] == "2" else 400)
+        self.end_headers()
+
+
+class Fifth(Fourth):
+    release = "5544a0a3"
+    version, journal_entries = "0.5.0", 59
+    more_services = (*Fourth.more_services, "pool-1", "pool-2", "mq", "batch-1")
+    more_keys = {**Fourth.more_keys, "moved/kept": b"kept"}
+    port, pool = 29631, ["127.0.0.21", "127.0.0.22"]
+
+    def setUp(self):
+        super().setUp()
+        for address in self.pool:
+            self.enterContext(socket.create_server((address, self.port)))
+
+    def expect_drains(self, agent):
+        super().expect_drains(agent)
+        service, checks = self.services(agent, "batch")["batch-1"]
+        self.assertEqual((service["Address"], service["Port"], checks["_service_draining:batch-1"]["Notes"]), ("10.0.0.13", 7000, "far end"))
+        ends = wait_until("the drain is listed", lambda: [
+            line["UntilMs"] for line in agent.get("/v1/roster/overview").json()["OnPurpose"] if line["Instance"] == "batch-1"])
+        self.assertEqual(time.gmtime(ends[0] / 1000)[:6], (2036, 1, 1, 0, 0, 0))
+        self.assertEqual(agent.addresses("batch.service.roster.internal"), [])
+
+    def expect_everything(self, agent):
+        super().expect_everything(agent)
+        self.expect_login(agent)
+        self.expect_rights(agent)
+        self.expect_printer(agent)
+        self.expect_floor(agent)
+        self.expect_ledger(agent)
+        self.assertEqual(agent.addresses("mq.service.roster.internal"), ["10.0.0.12"])
+        self.assertEqual(agent.dig("mq.service.roster.internal", "SRV")[1][0].split()[6], "5672")
+        self.assertEqual([(port["Name"], port["Port"], port["Default"]) for port in self.services(agent, "mq")["mq"][0]["Ports"]],
+                         [("admin", 9001, False), ("amqp", 5672, True)])
+
+    def login(self):
+        return (self.released / "login").read_text().strip()
+
+    def expect_login(self, agent):
+        method = agent.get("/v1/acl/auth-method/ci").json()
+        self.assertEqual((method["MaxTokenTTL"], len(method["Config"]["JWTValidationPubKeys"])), ("87600h0m0s", 1))
+        [rule] = agent.get("/v1/acl/binding-rules?authmethod=ci").json()
+        self.assertEqual((rule["Selector"], rule["BindType"], rule["BindName"]), ("builders in list.groups", "role", "ci-${value.project}"))
+        token = agent.get(f"/v1/acl/token/self?token={self.login()}").json()
+        self.assertEqual((token["AuthMethod"], token["Roles"][0]["Name"], token["ExpirationTime"]), ("ci", "ci-shop", "2036-12-31T15:04:33Z"))
+
+    def expect_rights(self, agent):
+        """Each token may make one of these requests."""
+        requests = {self.login(): ("PUT", "/v1/kv/app/a", "a"),
+                    TOKEN[:-1] + "2": ("PUT", "/v1/agent/service/register", {"Name": "shop"}),
+                    TOKEN[:-1] + "3": ("GET", "/v1/acl/policies", None)}
+        for token in requests:
+            for owner, (method, path, body) in requests.items():
+                self.assertEqual(agent.request(method, f"{path}?token={token}", body).status, 200 if token == owner else 403, (token, path))
+
+    def expect_printer(self, agent):
+        self.assertEqual(self.services(agent, "print")["print"][1]["paper"]["Status"], "critical")
+        with http.server.HTTPServer(("127.0.0.9", self.port), Printer) as printer:
+            printer.timeout = 0.1
+            wait_until("the check passes", lambda: printer.handle_request() or agent.healthy_ports("print") == [self.port])
+
+    def expect_floor(self, agent):
+        wait_until("both serve", lambda: agent.addresses("pool.service.roster.internal") == self.pool)
+        agent.put("/v1/agent/check/fail/service:pool-1")
+        wait_until("the check fails", lambda: self.services(agent, "pool")["pool-1"][1]["service:pool-1"]["Status"] == "critical")
+        self.assertEqual(agent.addresses("pool.service.roster.internal"), self.pool)
+
+    def expect_ledger(self, agent):
+        keys = [{"Key": f"moved/{name}", "Flags": 0, "Value": base64.b64encode(name.encode()).decode()} for name in ("deleted", "kept", "new")]
+        with mock({"/v1/kv/": keys}) as (url, _):
+            self.command(agent, "import", "consul", url, "--only", "keys")
+        self.assertEqual(agent.get("/v1/kv/moved/?keys").json(), ["moved/kept", "moved/new"])
+
+    def test_the_snapshot_of_a_linked_site_is_complete(self):
+        shutil.rmtree(self.folder / "data")
+        self.restore("sites.snapshot")
+        agent = self.start()
+        wait_until("db leads to west, although this host has an instance", lambda: agent.addresses("db.service.roster.internal") == ["10.71.2.1"])
+        known = agent.get("/v1/roster/sites").json()
+        east, west = known["Sites"]
+        self.assertEqual((east["Name"], east["State"], west["Name"], west["Datacenter"]), ("east", "own", "west", "west"))
+        [rule] = known["Rules"]
+        self.assertEqual((rule["Service"], rule["Exclusive"]["Site"], rule["Exclusive"]["ChosenIn"]), ("db", "west", "east"))
+
+
 if __name__ == "__main__":
+    private_host.enter("gcc")  # The data has fixed ports, and addresses of other hosts.
     cases.main()
