@@ -17,6 +17,10 @@ SEARCHED = ("bin/*", "sbin/*", "lib/*/libnss_*", "lib/systemd/**/*", "lib/sysuse
             "share/dbus-1/**/*", "share/polkit-1/**/*")
 ETC = {"resolv.conf": "", "host.conf": "multi on\n", "gai.conf": "", "hosts": "127.0.0.1 localhost\n",
        "nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n"}
+# The layers of a private host's /usr. Linux stacks only two overlays, and the root of a container is the first.
+# So a further overlay must lie on these layers, and not on /usr.
+MASK, WHOLE_USR = "/run/mask", "/run/whole-usr"
+USR_LAYERS = f"{MASK}:{WHOLE_USR}"
 
 
 def names_in(relations: str) -> list[str]:
@@ -52,18 +56,18 @@ def hide_others(files: set[str]) -> bool:
         is_alternative = path.is_symlink() and os.readlink(path).startswith("/etc/alternatives/")  # No package lists these.
         return str(path) in files or (is_alternative and (path.name in names or os.path.realpath(path) in files))
 
-    mask = pathlib.Path("/run/mask")
     found = {path for prefix in ("/usr", "/usr/local") for pattern in SEARCHED for path in pathlib.Path(prefix).glob(pattern)}
     hidden = {path for path in found if not is_given(path)}
     try:
         for path in hidden:
             if hidden.isdisjoint(path.parents):
-                whiteout = mask / path.relative_to("/usr")
+                whiteout = MASK / path.relative_to("/usr")
                 whiteout.parent.mkdir(parents=True, exist_ok=True)
                 os.mknod(whiteout, stat.S_IFCHR, 0)
     except PermissionError:
         return False
-    return subprocess.run(["mount", "-t", "overlay", "-o", f"lowerdir={mask}:/usr", "overlay", "/usr"]).returncode == 0
+    script = f"mount --mkdir --bind -o ro /usr {WHOLE_USR}; mount -t overlay -o lowerdir={USR_LAYERS} overlay /usr"
+    return subprocess.run(["sh", "-ec", script]).returncode == 0
 
 
 def replace_etc(files: set[str] | None) -> None:

@@ -149,10 +149,9 @@ class Installing(unittest.TestCase):
         pack(cls.share)
 
     def setUp(self):
-        self.host = SystemdHost(self.share)
+        self.host = SystemdHost(self.share, writable_usr=True)
         self.addCleanup(self.host.close)
-        self.host.run("sh", "-ec", """mkdir -p /upper /scratch /var/tmp /var/lib
-            mount -t overlay -o lowerdir=/usr,upperdir=/upper,workdir=/scratch overlay /usr""")
+        self.host.run("mkdir", "-p", "/var/tmp", "/var/lib")
 
     def script(self, version, *arguments, before=(), check=True):
         return self.host.run(*before, f"/host/roster-{version}-linux-{ARCH}/install", *arguments, check=check)

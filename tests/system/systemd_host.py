@@ -12,6 +12,7 @@ import time
 import unittest
 
 import needs
+from host_files import USR_LAYERS
 from readings import ask
 from roster import BINARY, COUNTS_LINES, IS_SANITIZED, PATIENCE, ROOT, save_counts, wait_until
 
@@ -28,10 +29,11 @@ FINDING = re.compile(r"SUMMARY: \w+Sanitizer: ")
 class SystemdHost:
     """The folder `share` is /host there. `tree` is a folder with a Debian system to boot. A `lasting` host can boot() again."""
 
-    def __init__(self, share, tree="", lasting=False):
+    def __init__(self, share, tree="", lasting=False, writable_usr=False):
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="roster-systemd-"))
         self.root.chmod(0o755)
-        self.settings = {"SHARE": str(share), "TREE": str(tree), "LASTING": "yes" if lasting else "", "COUNTS": str(COUNTS)}
+        self.settings = {"SHARE": str(share), "TREE": str(tree), "LASTING": "yes" if lasting else "", "COUNTS": str(COUNTS),
+                         "USR_LAYERS": USR_LAYERS if writable_usr else ""}
         self.findings = []  # of sanitizers
         if lasting and IS_SANITIZED:
             (self.root / "var/log/journal").mkdir(parents=True)  # Their reports must outlast a reboot.
