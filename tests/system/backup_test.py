@@ -38,6 +38,16 @@ class Backup(unittest.TestCase):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
+    def test_the_agent_accepts_a_directory_that_was_restored_from_a_pipe_with_umask_002(self):
+        with self.agent() as agent:
+            agent.put("/v1/kv/color", "blue")
+            snapshot = subprocess.check_output([BINARY, "snapshot", "save", "-", "--http-addr", f"http://127.0.0.1:{agent.http_port}"])
+
+        subprocess.check_output([BINARY, "snapshot", "restore", "-", "--data-dir", self.directory / "restored"], input=snapshot, umask=0o002)
+
+        with Agent(data_dir=self.directory / "restored") as agent:
+            wait_until("the key is back", lambda: agent.get("/v1/kv/color?raw").body == b"blue")
+
     def test_the_newest_valid_backup_can_start_a_new_cluster(self):
         with self.agent() as agent:
             agent.put("/v1/kv/color", "blue")

@@ -349,6 +349,13 @@ class Importing(BareHosts):
         self.assertEqual({path.name: path.stat().st_mode & 0o777 for path in self.ours.rglob("*")},
                          {"roster.toml": 0o640, "services.d": 0o750, "a.toml": 0o640})
 
+    def test_the_group_cannot_write_what_is_imported_with_umask_002(self):
+        self.convert({"a.json": {"service": {"name": "web"}}})
+
+        self.host.run("sh", "-ec", f"umask 002; {BINARY} import consul {self.theirs} --into {self.ours}", check=True)
+
+        self.assertEqual([path.stat().st_mode & 0o777 for path in (self.ours, self.ours / "services.d")], [0o755] * 2)
+
     def test_with_deny_https_answers_only_to_a_token(self):
         key, certificate = self.directory / "key", self.directory / "certificate"
         self.host.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=a",

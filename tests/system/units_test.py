@@ -270,7 +270,8 @@ class Units(InstalledAgent):
         roster = "/host/usr/local/bin/roster"
         drop_in = "/etc/systemd/system/web.service.d/roster.conf"
 
-        self.host.run(roster, "register", "--unit", "web", "--name", "shop", "--tag", "100%")
+        self.host.run("sh", "-ec", f"umask 002; {roster} register --unit web --name shop --tag 100%")
+        self.assertEqual(self.host.run("stat", "-c", "%a", "/etc/systemd/system/web.service.d").stdout, "755\n")
         self.assertEqual(self.instances("shop"), {"web": 8080})
         self.assertEqual(self.get("/v1/agent/service/web")["Tags"], ["100%"])
         self.host.run(roster, "register", "--unit", "web.service", "--port", "8081")

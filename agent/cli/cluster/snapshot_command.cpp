@@ -3,6 +3,7 @@
 #include "agent/cli/cluster/unfinished_file.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/table.hpp"
+#include "coord/base/file.hpp"
 #include "coord/server/backup_folder.hpp"
 #include "coord/server/stored_state.hpp"
 
@@ -104,7 +105,7 @@ public:
         auto& in = name_ == "-" ? std::cin : file_;
         refuse_other_files(in);
         if (::euidaccess(name_.c_str(), R_OK) == 0 && fs::is_regular_file(name_)) return name_;
-        fs::create_directories(folder);
+        coord::make_directory(folder);
         copy_.emplace(folder / ("roster-snapshot-" + std::to_string(::getpid())));
         auto& out = copy_->out();
         out << begin_ << in.rdbuf() << std::flush;

@@ -69,6 +69,7 @@ bool HostChange::write(const fs::path& path, const std::string& text) {
     std::error_code error;
     if (fs::exists(path, error) && read_file(path) == text) return false;
     remember(path);
+    ::umask(022);  // Services must read a new folder, and only root may change it.
     fs::create_directories(path.parent_path());
     write_whole(path, text);
     return true;

@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <sstream>
 #include <stdexcept>
+#include <sys/stat.h>
 #include <system_error>
 
 namespace agent::cli {
@@ -140,6 +141,7 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
     if (!unit.error.empty()) return complain(console, "register", {exit_not_found, unit.error});
     const auto path = drop_in_path(service.unit);
     try {
+        ::umask(022);  // The agent must read the folder, and only root may change it.
         fs::create_directories(path.parent_path());
         const auto others = stop_commands(unit.output, path);
         coord::replace_file(path, drop_in_mark + section + write_service(others), 0644);

@@ -109,6 +109,7 @@ ImportErrors find_import_faults(const Choice& choice, const Conversion& conversi
 
 // Checks may have passwords, so others cannot read the files.
 bool write_imported(const Console& console, const Conversion& conversion, const fs::path& into) {
+    ::umask(::umask(0) | 022U);  // The root helper refuses folders that others can write.
     std::vector<fs::path> created;
     try {
         for (const auto& [name, text] : conversion.files) {

@@ -6,6 +6,7 @@
 
 #include <fstream>
 #include <sstream>
+#include <sys/stat.h>
 
 namespace {
 
@@ -28,6 +29,17 @@ protected:
     fs::path link_ = root_ / "link";
     agent::cli::HostChange change_;
 };
+
+TEST_F(HostChangeTest, a_new_folder_has_its_mode_whatever_the_umask) {
+    for (const ::mode_t mask : {002U, 077U}) {
+        const auto before = ::umask(mask);
+        EXPECT_TRUE(change_.write(fresh_, "new"));
+        ::umask(before);
+
+        EXPECT_EQ(fs::status(fresh_.parent_path()).permissions(), fs::perms{0755});
+        fs::remove_all(fresh_.parent_path());
+    }
+}
 
 TEST_F(HostChangeTest, everything_is_put_back) {
     fs::create_symlink("corp.internal", link_);
