@@ -6,8 +6,12 @@
 #include <cstdlib>
 #include <filesystem>
 #include <string>
+#include <sys/stat.h>
 
 namespace coord {
+
+// Roster refuses files that the group can write, so no test program keeps the umask of its caller.
+inline const ::mode_t umask_of_caller = ::umask(022);
 
 class TemporaryDirectory {
 public:

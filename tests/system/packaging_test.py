@@ -276,6 +276,11 @@ class Packaging(unittest.TestCase):
         self.assertIn("a.cpp:1: error: no", build.communicate()[0])
         self.assertEqual(build.returncode, 1)
 
+    def test_the_unit_tests_do_not_depend_on_the_umask(self):
+        program = pathlib.Path(BINARY).with_name("tests") / "agent_test"
+        done = subprocess.run([program, "--gtest_filter=WritersTest.*"], umask=0o002, capture_output=True, text=True, timeout=60)
+        self.assertEqual((done.returncode, " OK ]" in done.stdout), (0, True), done.stdout)
+
     def test_an_unknown_group_is_a_usage_error(self):
         done, _ = self.install_deps("everything")
         self.assertEqual(done.returncode, 2)
