@@ -34,7 +34,8 @@ host::TcpConnection describe(const Stream& stream) {
     host::TcpConnection connection{
         .peer = {boost::asio::ip::address_v4(stream.remote->ip), stream.remote->port},
         .inode = stream.number,
-        .user = ::geteuid(),
+        // An agent without root closes no connection of its own user.
+        .user = stream.is_of_program ? 0 : ::geteuid(),
         .retransmits = stream.retransmits(),
         .has_stalled = stream.retransmits() && stream.is_open(),
         .has_unread_data = !stream.inbox.empty(),
