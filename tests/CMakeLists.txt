@@ -15,6 +15,11 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
   set(hanging 1800)
 endif()
 
+# Most tests wait more than they compute, so tests/run gives ctest three slots for each processor. PROCESSORS counts those slots.
+set(most_of_a_processor 2)
+set(one_processor 3)
+math(EXPR all_processors "${one_processor} * ${ROSTER_BUILD_PROCESSORS}")
+
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
@@ -73,7 +78,7 @@ if(NOT fleet IN_LIST ROSTER_WITHOUT AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=
   add_executable(simulation_test ${simulation})
   compile_in_units(simulation_test house_pch 1)
   target_link_libraries(simulation_test PRIVATE modules tests_support)
-  gtest_discover_tests(simulation_test DISCOVERY_TIMEOUT 60 PROPERTIES LABELS unit TIMEOUT 1800 COST 200)
+  gtest_discover_tests(simulation_test DISCOVERY_TIMEOUT 60 PROPERTIES LABELS unit TIMEOUT 1800 COST 300 PROCESSORS ${all_processors})
 endif()
 
 add_subdirectory(system)

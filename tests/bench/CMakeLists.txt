@@ -41,3 +41,4 @@ script_test(bench.cluster_smoke all cluster_bench.py --smoke --build ${CMAKE_BIN
 script_test(bench.cut_smoke all cluster_bench.py --smoke --build ${CMAKE_BINARY_DIR} cut)
 script_test(bench.dns_smoke all dns_bench.py compare --smoke --servers echo,roster --build ${CMAKE_BINARY_DIR})
 script_test(bench.fleet_smoke all fleet_bench.py --smoke --build ${CMAKE_BINARY_DIR})
+set_tests_properties(bench.coord_smoke bench.cluster_smoke bench.dns_smoke bench.fleet_smoke PROPERTIES COST 150 PROCESSORS ${most_of_a_processor})

@@ -7,6 +7,7 @@ target_compile_options(fleet_simulator PRIVATE $<$<NOT:$<CONFIG:Debug>>:-O2>)
 
 foreach(name simulator_test seeds_test times_test)
   add_test(NAME simulation.${name} COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py -v)
-  set_tests_properties(simulation.${name} PROPERTIES LABELS unit TIMEOUT ${hanging} COST 200
+  set_tests_properties(simulation.${name} PROPERTIES LABELS unit TIMEOUT ${hanging} COST 200 PROCESSORS ${one_processor}
     ENVIRONMENT "FLEET_SIMULATOR=$<TARGET_FILE:fleet_simulator>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/system")
 endforeach()
+set_tests_properties(simulation.seeds_test PROPERTIES COST 300 PROCESSORS ${all_processors})

@@ -50,7 +50,17 @@ foreach(name ${ASKED})
   script_test(system.asked.${name}_test all ${name}_test.py -v)
   set_property(TEST system.asked.${name}_test APPEND PROPERTY ENVIRONMENT TEST_FOLLOW=asked)
 endforeach()
-set_tests_properties(system.sinks_test PROPERTIES COST 200)
-set_tests_properties(system.containers_test system.guide_test system.kubernetes_test
-  system.named_servers_test system.outages_test system.readme_test system.real_clients_test system.rolling_test system.standby_test PROPERTIES COST 100)
-set_tests_properties(system.repair_test PROPERTIES COST 150)
+
+# declare(PROPERTY VALUE NAMES...)
+function(declare property value)
+  foreach(name ${ARGN})
+    set_tests_properties(system.${name}_test PROPERTIES ${property} ${value})
+  endforeach()
+endfunction()
+declare(COST 200 bridge haproxy_3 replays sinks)
+declare(COST 100 cluster_faults cluster_network findings guide hosts import_stages jobs join kubernetes named_servers openapi outages
+  real_clients repair rolling site_failover sites standby)
+# These start early. Otherwise ctest would give each slot that becomes free to a lighter test, and run them last.
+set(heavy compose containers image kv_export lint page page_edit page_input page_tls release resolver_service service units)
+declare(PROCESSORS ${most_of_a_processor} ${heavy})
+declare(COST 150 ${heavy})
