@@ -18,7 +18,8 @@ endif()
 # Most tests wait more than they compute, so tests/run gives ctest three slots for each processor. PROCESSORS counts those slots.
 set(most_of_a_processor 2)
 set(one_processor 3)
-math(EXPR all_processors "${one_processor} * ${ROSTER_BUILD_PROCESSORS}")
+ProcessorCount(processors)
+math(EXPR all_processors "${one_processor} * ${processors}")
 
 find_package(GTest REQUIRED)
 include(GoogleTest)

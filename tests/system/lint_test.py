@@ -123,6 +123,10 @@ class Lint(unittest.TestCase):
                 self.assertEqual(self.findings(), (1, [f"{name}:1 misc-redundant-expression"]))
                 (self.folder / name).unlink()
 
+    def test_a_use_after_free_is_found_in_c(self) -> None:
+        self.write("coord/new.c", "#include <stdlib.h>\n\nint third(int* held) {\n    free(held);\n    return *held;\n}\n")
+        self.assertEqual(self.findings("--only", "tidy"), (1, ["coord/new.c:5 clang-analyzer-unix.Malloc"]))
+
     def test_the_quick_linters_and_clang_tidy_can_run_apart(self) -> None:
         self.write("coord/new.cpp", "int* third() { return 0; }\n")
         self.assertEqual(self.lint("--only", "quick")[0], 0)
