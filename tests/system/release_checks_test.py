@@ -89,7 +89,7 @@ class ReleaseChecks(unittest.TestCase):
         self.have(good="true", bad="test -e ../../agent/discovery/gate/mend")
         first = self.commit()
         self.assertEqual(self.check(), FAILED)
-        second = self.commit("agent/discovery/gate/mend", "dns/mend", "http/README.md", "docs/page", "tests/case")
+        second = self.commit("agent/discovery/gate/mend", "dns/mend", "http/README.md", "docs/page.md", "tests/case")
 
         self.assertEqual([self.check("--report"), self.check(), self.ran()], [FAILED, PASSED, ["bad", "bad", "good"]])
         self.assertRegex(self.said, f"{first}: good;.*: agent/discovery, dns\n")
@@ -107,7 +107,7 @@ class ReleaseChecks(unittest.TestCase):
         self.have(former="false")
         self.assertEqual(self.check(), FAILED)
         self.have(renamed="true")
-        self.commit()
+        self.commit("tests/case")
         self.assertEqual([self.check(), self.ran()], [PASSED, ["former", "renamed"]])
         self.assertIn("former", self.said)
 
@@ -115,7 +115,7 @@ class ReleaseChecks(unittest.TestCase):
         self.script("build/earlier", f"echo roster {CHECKS['LAST_VERSION']}")
         self.enterContext(mock.patch.dict(os.environ, EARLIER_BINARY=f"{self.folder}/build/earlier"))
         self.script("tests/bench/upgrade.py", "echo upgrade >>build/asan/ran")
-        for changed, before, runs in (("tests/system/by_hand/earlier_release.py", LEFT, 1), ("docs/page", PASSED, 1), ("coord/mend", LEFT, 2)):
+        for changed, before, runs in (("tests/system/by_hand/earlier_release.py", LEFT, 1), ("docs/page.md", PASSED, 1), ("coord/mend", LEFT, 2)):
             self.commit(changed)
             self.assertEqual([self.check("--report", part="upgrade"), self.check(part="upgrade"), len(self.ran())], [before, PASSED, runs])
 
@@ -132,11 +132,12 @@ class ReleaseChecks(unittest.TestCase):
         self.assertIn("played=502", self.said)
 
     def test_every_fuzz_target_must_run_for_two_minutes(self) -> None:
-        for name, seconds in (("whole", 120), ("short", 119)):
+        for name, seconds, code in (("whole", 120, PASSED), ("short", 119, FAILED)):
             self.script(f"build/fuzz/tests/fuzz/{name}_fuzz", f'echo {name}"$1" >>build/asan/ran; echo "Done 9 runs in {seconds} second(s)"')
             self.commit(f"tests/fuzz/{name}_fuzz.cpp")
+            self.assertEqual(self.check(part="fuzz"), code)
 
-        self.assertEqual([self.check(part="fuzz"), self.check("--retry", part="fuzz")], [FAILED, FAILED])
+        self.assertEqual(self.check("--retry", part="fuzz"), FAILED)
         self.assertEqual(self.ran(), [f"{name}-max_total_time=120" for name in ("short", "short", "whole")])
 
     def test_coverage_is_outside_the_gate(self) -> None:
@@ -146,11 +147,13 @@ class ReleaseChecks(unittest.TestCase):
             self.assertEqual((process.wait(), parts), (code, {"asan", "tsan", "upgrade", "fuzz", "seeds"}))
 
     def test_a_failure_stays_until_it_is_retried_and_the_report_keeps_it(self) -> None:
-        self.have(good="true", shaky="test -e mended")
+        self.have(good="true", shaky="test -e mended || ! echo stack")
         self.assertEqual(self.check(), FAILED)
         (self.build / "mended").touch()
+        self.commit("docs/page.md")
         self.assertEqual([self.check(), self.check("--retry"), self.check("--report")], [FAILED, PASSED, PASSED])
         self.assertIn("shaky", self.said)
+        self.assertIn("stack\n", [log.read_text() for log in self.folder.glob("build/release-checks/*/asan/shaky.*")])
         self.assertEqual(self.ran(), ["good", "shaky", "shaky"])
 
     def test_what_has_not_run_does_not_pass(self) -> None:
@@ -162,7 +165,7 @@ class ReleaseChecks(unittest.TestCase):
         (self.folder / "build/broken").unlink()
         self.assertEqual([self.check(), self.ran()], [FAILED, ["skips"]])
 
-        self.commit()
+        self.commit("tests/case")
         (self.build / "CTestTestfile.cmake").write_text("add_test(unbuilt /nonexistent)\n")
         self.assertEqual(self.check(), FAILED)
 
