@@ -36,6 +36,7 @@ class History(NamedTuple):
     timeout: int = fleet.CHECK_TIMEOUT
     features: tuple[str, ...] = ()
     hung: float = DEFAULTS.hung  # as the manual defines it
+    also_without_clients: bool = False
 
     def list_limits(self) -> dict[str, float]:
         """Returns the stated times, by their columns."""
@@ -128,8 +129,9 @@ async def frozen(watch: Stopwatch) -> None:
     await hang(watch)
 
 
-@row(lambda world: three_instances(world, "db", "role"), interval=1, timeout=2)
+@row(lambda world: three_instances(world, "db", "role"), interval=1, timeout=2, also_without_clients=True)
 async def role(watch: Stopwatch) -> None:
+    """The clients follow a new primary. In the run without clients there is none, and `status` must say so."""
     async def tell_role(host: Host, *given: Any) -> Result:
         if host is watch.instance.host:
             has_checked.set()
@@ -137,9 +139,9 @@ async def role(watch: Stopwatch) -> None:
 
     has_checked, watch.world.programs["role"] = asyncio.Event(), tell_role
     await has_checked.wait()
-    watch.start(only_while_clients_fail=True)
+    watch.start(only_while_clients_fail=bool(watch.ways))
     watch.instance.change(is_primary=False)
-    watch.world.instances[-1].change(is_primary=True)
+    watch.world.instances[-1].change(is_primary=bool(watch.ways))
 
 
 @row(three_instances)
@@ -242,7 +244,9 @@ def measure(history: History, program: str, seed: int = 1, **slower: int) -> dic
     settings = DEFAULTS._replace(check=interval + history.timeout, **{name: getattr(DEFAULTS, name) * factor for name, factor in slower.items()})
     limits, times = history.list_limits(), {}
     fleets = {features: timed for features, ways in FLEETS.items() if (timed := [way for way in ways if way in limits])}
-    for features, ways in (fleets or {(): []}).items():
+    if history.also_without_clients or not fleets:
+        fleets[()] = []
+    for features, ways in fleets.items():
         with tempfile.TemporaryDirectory(prefix="roster-", dir=find_folder()) as folder:
             world = World(Plan(seed, (), frozenset(features + history.features), settings, (), interval), Simulator(program, seed, folder), "critical")
             instance = history.lay_out(world)

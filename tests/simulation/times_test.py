@@ -23,6 +23,7 @@ class Times(unittest.TestCase):
             with self.subTest(row):
                 times = measure(history, PROGRAM)
                 self.assertEqual(history.list_late(times), [], f"measured {times}, stated {history.list_limits()}")
+                self.assertEqual(times.get("dns") == 0, row == "planned", "a fault that no client notices shows nothing")
 
     def test_slower_agents_are_noticed(self):
         for row, slower, late in (("ended", {"ttl": 15}, ["dns"]), ("ill", {"check": 5}, ["dns", "virtual", "balancer", "status"]),
