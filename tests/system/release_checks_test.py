@@ -140,6 +140,12 @@ class ReleaseChecks(unittest.TestCase):
         self.assertEqual(self.check("--retry", part="fuzz"), FAILED)
         self.assertEqual(self.ran(), [f"{name}-max_total_time=120" for name in ("short", "short", "whole")])
 
+    def test_what_the_gate_leaves_out_is_in_a_part_of_its_own(self) -> None:
+        self.have(**{"system.lock_test": "true", "system.sinks_test": "true"})
+        self.assertEqual([self.check(), self.ran()], [PASSED, ["system.lock_test"]])
+        self.assertEqual([self.check(part="asan-rest"), self.ran()], [PASSED, ["system.lock_test", "system.sinks_test"]])
+        self.assertEqual([name for name in CHECKS["TOO_LONG_FOR_ASAN"] + CHECKS["CHOSEN_FOR_TSAN"] if not (ROOT / f"tests/system/{name}_test.py").exists()], [])
+
     def test_coverage_is_outside_the_gate(self) -> None:
         for option, code in (("--report", LEFT), ("--plan", PASSED)):
             process = self.start(option)
