@@ -134,7 +134,7 @@ def search(seeds: Iterable[int], program: str, seconds: float = float("inf")) ->
 
 
 class Summary(NamedTuple):
-    """What a seed adds to the totals."""
+    """One seed's share of the totals."""
 
     seed: int
     host_days: float
