@@ -15,17 +15,17 @@ import needs
 from bare_hosts import BareHosts
 from roster import PATIENCE, wait_until
 
-ECHO = """import socket, threading
+ECHO = """import signal, socket, threading
 def echo(connection):
     while data := connection.recv(100):
         connection.send(data)
 server = socket.create_server(("", 8080))
+signal.signal(signal.SIGINT, lambda *_: server.close())
 print(flush=True)
 try:
     while True:
         threading.Thread(target=echo, args=[server.accept()[0]]).start()
-except KeyboardInterrupt:
-    server.close()
+except OSError:
     print(flush=True)
 """
 # Says when it has begun, and the name of the error that ends it. A "busy" one asks ten times a second on each connection.
@@ -177,6 +177,7 @@ class CloseDead(ThreeHosts):
         self.register(self.spare)
         wait_until("its listener was seen", lambda: '"portWasOpen":true' in pathlib.Path(self.there.data, "registrations.json").read_text())
         clients = self.client("busy"), self.client("idle")
+        wait_until("it has a thread for each client", lambda: len(os.listdir(f"/proc/{self.server.pid}/task")) > len(clients))
 
         self.server.send_signal(signal.SIGINT)  # The old process keeps its connections, and the new one is late.
         self.assertEqual(said(self.server, 10), "")
