@@ -232,6 +232,17 @@ class Configured(unittest.TestCase):
         for done in (self.validate('command = [{ name = "a", run = ["/none"] }]'), self.validate(check, "services.d/a.toml")):
             self.assertRegex(done.stderr, "warning.*/none")
 
+    def test_a_wait_that_a_sink_does_not_keep_gets_a_warning(self):
+        sink = '[[sink]]\nname = "edge"\nkind = "exec"\nservices = ["web"]\ncommand = ["/bin/true"]\n{} = "{}"\n'
+        for key in ("wait_min", "wait_max"):
+            kept, too_long = (self.validate(sink.format(key, wait)) for wait in ("5s", "5001ms"))
+            self.assertEqual((kept.returncode, kept.stderr, too_long.returncode), (0, "", 0))
+            self.assertRegex(too_long.stderr, f"warning.*{key}.*edge")
+
+        self.config.write_text(self.config.read_text() + sink.format("wait_max", "1m"))
+        agent = self.start()
+        wait_until("the log has the warning", lambda: "wait_max" in agent.log())
+
     def test_errors_do_not_quote_what_may_be_a_secret(self):
         check = 'service = [{{ name = "a", check = [{{ interval = "1s", {} }}] }}]'
         files = {"other.toml": ['catalog.servers = ["http://u:HUSH@host"]', 'consul = { url = "http://a", token = 31415926 }',

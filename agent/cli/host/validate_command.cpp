@@ -10,6 +10,7 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "agent/cluster/authority/shared_secret.hpp"
+#include "agent/discovery/sinks/sink_pace.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
 
 #include <CLI/CLI.hpp>
@@ -99,6 +100,7 @@ private:
                      " does not exist: " + sink.into.parent_path().string());
             warn(config::find_other_braces(
                 "\"validate\" of the sink " + sink.name, sink.validate, "{candidate}"));
+            warn(sinks::warn_of_long_wait(sink));
         }
     }
 

@@ -94,6 +94,8 @@ Follower::Follower(boost::asio::io_context& io,
 }
 
 void Follower::start() {
+    if (const auto warning = warn_of_long_wait(config_); !warning.empty())
+        coord::logger("agent.sinks").warn("{}", warning);
     report();
     coord::spawn(io_, "sink", run(shared_from_this()));
 }

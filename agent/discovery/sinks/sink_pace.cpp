@@ -1,5 +1,9 @@
 #include "agent/discovery/sinks/sink_pace.hpp"
 
+#include "agent/base/net/short_duration.hpp"
+
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace agent::sinks {
@@ -31,6 +35,18 @@ SinkPace::TimePoint SinkPace::next() const {
     if (!changed_at_) return again_;
     const auto ready = *changed_at_ + wait_min_;
     return std::min(again_, rested_at_ ? std::max(ready, *rested_at_) : ready);
+}
+
+std::string warn_of_long_wait(const config::SinkConfig& sink) {
+    const auto longest = std::max(sink.wait_min, sink.wait_max);
+    if (longest <= SinkPace::recheck) return {};
+    return fmt::format(
+        R"("{}" of the sink {} is {}, but a sink writes each change within {}, because drains )"
+        "wait for it",
+        longest == sink.wait_max ? "wait_max" : "wait_min",
+        sink.name,
+        net::short_duration(longest),
+        net::short_duration(SinkPace::recheck));
 }
 
 }  // namespace agent::sinks

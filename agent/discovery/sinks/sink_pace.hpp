@@ -8,10 +8,12 @@
 //          last change was applied. A long attempt is followed by a rest of four times its length,
 //          so that a large target costs a fifth of a processor at most.
 
+#include "agent/base/config/settings/sinks.hpp"
 #include "coord/base/backoff.hpp"
 
 #include <chrono>
 #include <optional>
+#include <string>
 
 namespace agent::sinks {
 
@@ -28,6 +30,8 @@ public:
     using TimePoint = std::chrono::steady_clock::time_point;
 
     // After a success, the target is checked again: another program may have changed it.
+    // That attempt also takes the changes that wait. A unit's stop, jobs in batches and the times
+    // that `status` promises rely on this bound, so no setting lifts it.
     static constexpr std::chrono::seconds recheck{5};
     // For example, while a removed instance still has sessions.
     static constexpr std::chrono::milliseconds soon{500};
@@ -56,5 +60,8 @@ private:
     TimePoint again_ = TimePoint::max();
     coord::Backoff retry_{retry_min, retry_max};
 };
+
+// Returns a warning if the sink is set to wait longer than SinkPace allows; empty if it is not.
+std::string warn_of_long_wait(const config::SinkConfig& sink);
 
 }  // namespace agent::sinks
