@@ -237,7 +237,7 @@ class Configured(unittest.TestCase):
         for key in ("wait_min", "wait_max"):
             kept, too_long = (self.validate(sink.format(key, wait)) for wait in ("5s", "5001ms"))
             self.assertEqual((kept.returncode, kept.stderr, too_long.returncode), (0, "", 0))
-            self.assertRegex(too_long.stderr, f"warning.*{key}.*edge")
+            self.assertRegex(too_long.stderr, f"warning.*edge.*{key}")
 
         self.config.write_text(self.config.read_text() + sink.format("wait_max", "1m"))
         agent = self.start()

@@ -376,7 +376,7 @@ SinkStatus Follower::status() {
 std::string Follower::find_failure() const {
     if (status_.is_stopped && !status_.note.empty()) return status_.note;
     if (!status_.error.empty()) return status_.error;
-    const auto patience = config_.wait_min + config_.wait_max + options_.behind_max;
+    const auto patience = pace_.waits() + options_.behind_max;
     if (behind_since_ && Clock::now() - *behind_since_ > patience)
         return "it is behind: its target has not applied the latest change";
     return {};

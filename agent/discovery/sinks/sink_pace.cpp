@@ -2,11 +2,13 @@
 
 #include "agent/base/net/short_duration.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 namespace agent::sinks {
+
+SinkPace::SinkPace(std::chrono::milliseconds wait_min, std::chrono::milliseconds wait_max)
+    : wait_min_(std::min<std::chrono::milliseconds>(wait_min, recheck)),
+      wait_max_(std::min<std::chrono::milliseconds>(wait_max, recheck)) {}
 
 void SinkPace::changed(TimePoint now) {
     if (!changed_at_) changed_at_ = now;
@@ -38,15 +40,9 @@ SinkPace::TimePoint SinkPace::next() const {
 }
 
 std::string warn_of_long_wait(const config::SinkConfig& sink) {
-    const auto longest = std::max(sink.wait_min, sink.wait_max);
-    if (longest <= SinkPace::recheck) return {};
-    return fmt::format(
-        R"("{}" of the sink {} is {}, but a sink writes each change within {}, because drains )"
-        "wait for it",
-        longest == sink.wait_max ? "wait_max" : "wait_min",
-        sink.name,
-        net::short_duration(longest),
-        net::short_duration(SinkPace::recheck));
+    if (std::max(sink.wait_min, sink.wait_max) <= SinkPace::recheck) return {};
+    return "the sink " + sink.name + R"( cuts "wait_min" and "wait_max" to )" +
+           net::short_duration(SinkPace::recheck) + ", because drains wait for it";
 }
 
 }  // namespace agent::sinks

@@ -30,8 +30,8 @@ public:
     using TimePoint = std::chrono::steady_clock::time_point;
 
     // After a success, the target is checked again: another program may have changed it.
-    // That attempt also takes the changes that wait. A unit's stop, jobs in batches and the times
-    // that `status` promises rely on this bound, so no setting lifts it.
+    // No wait is longer than this, because a unit's stop, jobs in batches and the times that
+    // `status` promises rely on it.
     static constexpr std::chrono::seconds recheck{5};
     // For example, while a removed instance still has sessions.
     static constexpr std::chrono::milliseconds soon{500};
@@ -40,8 +40,7 @@ public:
     static constexpr std::chrono::seconds retry_min{1};
     static constexpr std::chrono::seconds retry_max{60};
 
-    SinkPace(std::chrono::milliseconds wait_min, std::chrono::milliseconds wait_max)
-        : wait_min_(wait_min), wait_max_(wait_max) {}
+    SinkPace(std::chrono::milliseconds wait_min, std::chrono::milliseconds wait_max);
 
     void changed(TimePoint now);
     void hurry() { rested_at_.reset(); }  // The next change waits only for `wait_min`.
@@ -49,6 +48,7 @@ public:
     void ended(TimePoint now, Attempt attempt);
 
     [[nodiscard]] TimePoint next() const;  // TimePoint::max(): not before a change
+    [[nodiscard]] std::chrono::milliseconds waits() const { return wait_min_ + wait_max_; }
 
 private:
     std::chrono::milliseconds wait_min_;

@@ -31,6 +31,21 @@ TEST(SinkPace, attempts_are_apart_under_constant_changes) {
     EXPECT_EQ(pace.next(), start + milliseconds(5'300));
 }
 
+TEST(SinkPace, long_waits_are_cut_also_before_the_first_attempt_and_after_failures) {
+    SinkPace pace(seconds(30), seconds(600));
+    pace.changed(start);
+    EXPECT_EQ(pace.next(), start + seconds(5));
+
+    for (int i = 0; i < 8; ++i) {
+        pace.began(start);
+        pace.ended(start, Attempt::failed);
+    }
+    pace.changed(start);
+
+    EXPECT_EQ(pace.next(), start + seconds(5));
+    EXPECT_EQ(pace.waits(), seconds(10));
+}
+
 TEST(SinkPace, a_long_attempt_is_followed_by_a_longer_rest) {
     SinkPace pace(milliseconds(0), milliseconds(200));
     const auto next_after = [&](milliseconds took) {
