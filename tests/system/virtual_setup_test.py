@@ -101,6 +101,26 @@ class VirtualSetup(InstalledAgent):
     def reaches(self, name):
         return self.host.run("bash", "-c", f"head -1 </dev/tcp/{name}/1", check=False).stdout == "hello\n"
 
+    def test_services_without_an_ipv4_address_are_reported(self):
+        def reported():
+            status = json.loads(self.host.run(ROSTER, "status", "--json", check=False).stdout)
+            return [part for part in ("Wrong", "Notices") for line in status[part] if line["Problem"] == "virtual_needs_ipv4"]
+
+        def register(name, address, port=8500):
+            self.host.run("curl", "-sf", "-X", "PUT", "localhost:8500/v1/agent/service/register", "-d",
+                          json.dumps({"Name": name, "ID": name + address, "Address": address, "Port": port}))
+        self.start()
+        register("six", "::1", 0)
+        self.set_up()
+
+        wait_until("it is wrong", lambda: reported() == ["Wrong"])
+        self.assertIn("six", self.host.run(ROSTER, "resolver", "status").stdout)
+        self.assertIn("six", self.set_up().stdout)
+        register("four", "127.0.0.1")
+        wait_until("it is a notice", lambda: reported() == ["Notices"])
+        register("six", "127.0.0.1")
+        wait_until("it is gone", lambda: not reported())
+
     def test_only_the_helper_gets_privileges_and_remove_leaves_nothing(self):
         self.start()
         self.host.run(ROSTER, "resolver", "setup")

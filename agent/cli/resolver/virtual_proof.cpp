@@ -4,6 +4,7 @@
 #include "agent/base/host/child_process.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/resolver/resolver_proof.hpp"
+#include "agent/discovery/connections/address_keeper.hpp"
 #include "agent/discovery/connections/close_request.hpp"
 #include "agent/discovery/connections/closing.hpp"
 #include "agent/discovery/connections/hook_report.hpp"
@@ -161,6 +162,21 @@ coord::Fallible await_name(const VirtualProof& proof, const std::string& name) {
 }
 
 }  // namespace
+
+std::string find_unusable_names(const ApiClient& api) {
+    std::string found;
+    std::ignore = read_object(api.get("/v1/roster/overview"), [&](const JsonReader& in) {
+        for (const auto* list : {"Wrong", "Notices"}) {
+            std::ignore = read_list(in, list, [&](const JsonReader& line) {
+                if (line.text("Problem") == connections::virtual_needs_ipv4)
+                    found = line.text("Why");
+                return true;
+            });
+        }
+        return true;
+    });
+    return found;
+}
 
 coord::Fallible attach_hook(const VirtualProof& proof) {
     const auto reply = ask_root(

@@ -25,4 +25,7 @@ struct VirtualProof {
 coord::Fallible attach_hook(const VirtualProof& proof);
 coord::Fallible prove_virtual(const VirtualProof& proof);
 
+// Returns what the cluster reports about services that no virtual address can lead to; empty if nothing.
+std::string find_unusable_names(const ApiClient& api);
+
 }  // namespace agent::cli

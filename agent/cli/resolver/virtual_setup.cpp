@@ -99,6 +99,8 @@ int set_up_virtual(const Console& console, const ResolverOptions& options) {
         if (on.failed()) return take_virtual_back(setup, plan, on.why());
         console.out << "Programs on this host reach services at NAME.virtual." << config->domain
                     << ", and their connections to dead instances are closed.\n";
+        if (const auto unusable = find_unusable_names(own_agent(options)); !unusable.empty())
+            console.out << "warning: " << unusable << "\n";
         return exit_ok;
     });
 }

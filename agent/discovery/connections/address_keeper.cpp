@@ -8,7 +8,9 @@
 #include "coord/proto/zxid_jump.hpp"
 #include "coord/recipe/update_znode.hpp"
 
+#include <boost/asio/ip/address_v4.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -21,6 +23,7 @@ namespace agent::connections {
 namespace {
 
 constexpr std::size_t address_writes_max = 500;  // in one transaction
+constexpr std::size_t services_named_max = 3;    // in a problem
 // A host with a larger range may only be rebooting.
 constexpr std::chrono::minutes renumbers_after{10};
 
@@ -29,6 +32,12 @@ coord::Op operation_of(const AddressWrite& write) {
     if (!write.record) return coord::RemoveOp{std::move(path), write.version.value()};
     if (!write.version) return coord::CreateOp{std::move(path), encode(*write.record)};
     return coord::SetDataOp{std::move(path), encode(*write.record), *write.version};
+}
+
+bool has_ipv4(const catalog::InstanceView& instance) {
+    boost::system::error_code other;
+    boost::asio::ip::make_address_v4(catalog::lan_addresses(instance)[0], other);
+    return !other;
 }
 
 }  // namespace
@@ -54,6 +63,8 @@ struct AddressKeeper::State {
         : client(of_agent), store(all), clock_ms(std::move(clock)) {}
 
     void note(const NodeRecord& node, bool is_there);
+    void note(const catalog::Change<catalog::ServiceView>& change);
+    [[nodiscard]] Problems find_services_without_ipv4() const;
     [[nodiscard]] net::Ipv4Range largest_range() const;
     [[nodiscard]] bool is_needed() const { return is_current && !hosts_by_range.empty(); }
     void touch_due(Term& now);
@@ -65,6 +76,9 @@ struct AddressKeeper::State {
     AddressStore& store;
     std::function<std::int64_t()> clock_ms;
     std::map<std::string, std::set<std::string>> hosts_by_range;
+    // The services whose first instance has an IPv4 address, and the others.
+    std::set<std::string> with_ipv4;
+    std::map<std::string, std::shared_ptr<const catalog::ServiceView>> maybe_without_ipv4;
     bool is_current = false;     // the catalog
     std::unique_ptr<Term> term;  // null: this agent is not the master
     coord::Loop loop{
@@ -79,6 +93,37 @@ void AddressKeeper::State::note(const NodeRecord& node, bool is_there) {
     else
         hosts.erase(node.name);
     if (hosts.empty()) hosts_by_range.erase(node.virtual_range);
+}
+
+void AddressKeeper::State::note(const catalog::Change<catalog::ServiceView>& change) {
+    const auto& name = change.either().name;
+    with_ipv4.erase(name);
+    maybe_without_ipv4.erase(name);
+    if (!change.after || change.after->instances.empty() || name == servers_service) return;
+    if (has_ipv4(change.after->instances.front()))
+        with_ipv4.insert(name);
+    else
+        maybe_without_ipv4.emplace(name, change.after);
+}
+
+// Such a service may never be meant for virtual addresses, so it is wrong only if all are like it.
+Problems AddressKeeper::State::find_services_without_ipv4() const {
+    std::vector<std::string_view> names;
+    for (const auto& [name, service] : maybe_without_ipv4) {
+        if (std::ranges::none_of(service->instances, has_ipv4)) names.push_back(name);
+        if (names.size() == services_named_max) break;
+    }
+    if (names.empty()) return {};
+    const bool is_all = with_ipv4.empty() &&
+                        names.size() == std::min(maybe_without_ipv4.size(), services_named_max);
+    return {{.name = virtual_needs_ipv4,
+             .text = fmt::format("virtual addresses do not work for {}{}: the instances have only "
+                                 "IPv6 addresses or host names. Use NAME.service instead",
+                                 fmt::join(names, ", "),
+                                 names.size() == services_named_max ? " and maybe others" : ""),
+             .severity = is_all ? Severity::problem : Severity::notice,
+             .service = names.size() == 1 ? std::string(names.front()) : "",
+             .next = "roster services " + std::string(names.front())}};
 }
 
 net::Ipv4Range AddressKeeper::State::largest_range() const {
@@ -191,6 +236,7 @@ AddressKeeper::~AddressKeeper() = default;
 
 void AddressKeeper::publish(const catalog::Publication& publication) {
     auto& state = *state_;
+    for (const auto& change : publication.services) state.note(change);
     const bool is_current = publication.synced && publication.connected;
     if (std::exchange(state.is_current, is_current) == is_current && publication.nodes.empty())
         return;
@@ -206,7 +252,7 @@ void AddressKeeper::publish(const catalog::Publication& publication) {
 Problems AddressKeeper::problems() const {
     const auto& state = *state_;
     if (!state.term || !state.is_needed()) return {};
-    Problems problems;
+    auto problems = state.find_services_without_ipv4();
     if (const auto& unserved = state.term->unserved; !unserved.empty())
         problems.push_back(
             {.name = "virtual_range_full",

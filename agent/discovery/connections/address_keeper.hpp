@@ -8,7 +8,7 @@
 // Holds:   it reads and writes nothing while no host wants addresses. The largest range counts, so
 //          that one host with a small range harms only itself. Each transaction replaces the
 //          counter in the version read, and never that of a newer master.
-// Fails:   a write is retried. A full range and a refused write are problems.
+// Fails:   a write is retried. A full range, a refused write and a service without IPv4 are problems.
 
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -20,6 +20,8 @@
 #include <memory>
 
 namespace agent::connections {
+
+inline constexpr const char* virtual_needs_ipv4 = "virtual_needs_ipv4";  // a problem
 
 class AddressKeeper {
 public:
