@@ -14,7 +14,9 @@ std::string line_of(const Command& command) {
     return line;
 }
 
-CommandEnd run_to_end(const Command& command, std::optional<std::chrono::milliseconds> patience) {
+CommandEnd run_to_end(const Command& command,
+                      std::optional<std::chrono::milliseconds> patience,
+                      std::size_t output_bytes_max) {
     boost::asio::io_context io;
     // If the caller holds Ctrl-C back, the terminal must not send it to the command either.
     ::sigset_t held{};
@@ -23,7 +25,7 @@ CommandEnd run_to_end(const Command& command, std::optional<std::chrono::millise
                              {.args = command,
                               .own_group = sigismember(&held, SIGINT) == 1,
                               .capture = true,
-                              .output_bytes_max = 65536});
+                              .output_bytes_max = output_bytes_max});
     if (const auto started = child.start(); started.failed())
         return {line_of(command) + ": " + started.why(), {}};
     host::ChildEnd end;

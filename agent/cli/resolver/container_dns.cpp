@@ -107,7 +107,7 @@ bool listens_outside(const config::Config& config, const std::vector<HostAddress
 }
 
 // The engine's MASQUERADE rule gives a query from this host to a bridge the address of the
-// host's oldest link. The kernel passes over link-local addresses, except for ours.
+// host's oldest link. The kernel passes over link-local addresses, except for that of a setup before 0.6.0.
 void add_masqueraded(const std::vector<HostAddress>& host,
                      const std::string& server,
                      std::vector<std::string>& networks) {
@@ -262,7 +262,7 @@ std::vector<HostAddress> host_addresses() {
         if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != AF_INET) continue;
         const auto address = address_in(one->ifa_addr);
         const auto bits = std::popcount(address_in(one->ifa_netmask).to_uint());
-        if (!address.is_loopback())
+        if (!address.is_loopback() && address.to_string() != resolved_address)
             found.push_back(
                 {one->ifa_name, address.to_string(), static_cast<unsigned short>(bits)});
     }

@@ -3,6 +3,7 @@
 #include "agent/cli/resolver/agent_settings.hpp"
 #include "agent/cli/resolver/bridge_proof.hpp"
 #include "agent/cli/resolver/docker_arguments.hpp"
+#include "agent/cli/resolver/host_network.hpp"
 #include "agent/cli/resolver/json_text.hpp"
 #include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
@@ -142,10 +143,13 @@ coord::Fallible create_link(ResolverSetup& setup, const ResolverPlan& link) {
             ", and no systemd to create it: run 'ip link add roster0 type dummy', 'ip address "
             "add " +
             link_address +
-            "/32 dev roster0' and 'ip link set roster0 up' at each start of the host");
+            "/32 dev roster0 scope host' and 'ip link set roster0 up' at each start of the "
+            "host");
+    const auto before = look_at_network();
     write_files(setup, link);
-    if (run_all(setup.console, "setup", link.commands)) return {};
-    return coord::failure("the link roster0 is missing");
+    if (!run_all(setup.console, "setup", link.commands))
+        return coord::failure("the link roster0 is missing");
+    return prove_network(before);
 }
 
 // Fails if containers would lose names.
@@ -213,9 +217,8 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
     if (!plan.value) return fail(plan.error);
     const bool needs_link =
         server.address == link_address &&
-        std::none_of(addresses.begin(), addresses.end(), [](const HostAddress& one) {
-            return one.address == link_address;
-        });
+        (setup.host.has_link_unit ||
+         std::ranges::count(addresses, link_address, &HostAddress::address) == 0);
     const auto link = needs_link ? plan_container_link(setup.host) : ResolverPlan();
     if (setup.options.print_only) {
         print_settings(setup, server.settings);

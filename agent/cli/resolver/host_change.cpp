@@ -3,6 +3,7 @@
 #include "agent/cli/resolver/host_resolver.hpp"
 #include "coord/base/file.hpp"
 
+#include <algorithm>
 #include <fcntl.h>
 #include <linux/stat.h>
 #include <stdexcept>
@@ -89,6 +90,11 @@ bool HostChange::remove(const fs::path& path) {
     remember(path);
     fs::remove(path);
     return true;
+}
+
+bool HostChange::is_new(const fs::path& path) const {
+    const auto first = std::ranges::find(before_, path, &Before::path);
+    return first != before_.end() && !first->text && !first->target;
 }
 
 void HostChange::undo() {

@@ -21,6 +21,9 @@ public:
     bool link(const std::filesystem::path& path, const std::string& target);
     bool remove(const std::filesystem::path& path);
 
+    // Whether this change has created the file.
+    [[nodiscard]] bool is_new(const std::filesystem::path& path) const;
+
     // Puts back what was there before, the last change first.
     void undo();
 

@@ -24,6 +24,10 @@ inline constexpr std::string_view file_mark =
 // The agent's address in resolv.conf, unless it listens on port 53 already.
 inline constexpr const char* default_nameserver = "127.0.0.2";
 
+// The link that systemd-resolved uses, and the unit that creates it only for containers.
+inline constexpr const char* link_name = "roster0";
+inline const std::filesystem::path link_unit_file = "/etc/systemd/system/roster-link.service";
+
 // The copy of /etc/resolv.conf from before `roster resolver setup`.
 inline const std::filesystem::path resolv_conf_copy = config::earlier_resolv_conf;
 
@@ -42,6 +46,12 @@ struct HostFacts {
     bool has_nss_resolve = false;                   // nsswitch.conf uses systemd-resolved directly
     std::set<std::string> programs;  // known ones that run: "systemd-resolved", "dnsmasq", …
     std::vector<std::string> agent_addresses = {default_nameserver};  // that setup may have chosen
+    bool is_image = false;                                            // nothing runs there
+    bool has_link = false;                                            // link_name exists
+    bool has_link_unit = false;     // setup has written link_unit_file
+    bool has_resolvconf = false;    // resolvconf or openresolv is installed
+    bool is_stub_off = false;       // systemd-resolved does not listen on 127.0.0.53
+    bool is_dns_unmanaged = false;  // NetworkManager is told not to write resolv.conf
 };
 
 // Returns the whole file; empty if it cannot be read.
@@ -59,6 +69,9 @@ bool is_replaced(const HostFacts& host);
 // The text that resolv.conf would have without any setup, and its name servers.
 std::string earlier_text(const HostFacts& host);
 std::vector<std::string> earlier_servers(const HostFacts& host);
+
+// Whether NetworkManager writes resolv.conf.
+bool is_of_network_manager(const HostFacts& host);
 
 HostResolver detect(const HostFacts& host);
 

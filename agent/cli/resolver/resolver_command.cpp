@@ -1,16 +1,17 @@
 #include "agent/cli/commands.hpp"
+#include "agent/cli/resolver/host_network.hpp"
 #include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/name_switch.hpp"
 #include "agent/cli/resolver/resolver_findings.hpp"
 #include "agent/cli/resolver/resolver_removal.hpp"
 #include "agent/cli/resolver/resolver_setup.hpp"
 #include "agent/cli/resolver/resolver_status.hpp"
+#include "agent/cli/resolver/virtual_proof.hpp"
 #include "agent/cli/resolver/virtual_setup.hpp"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
-#include <net/if.h>
 
 namespace agent::cli {
 namespace {
@@ -21,6 +22,16 @@ bool knows(const std::string& server, const std::string& node_name) {
            !ask_agent({server, 53}, node_name).addresses.empty();
 }
 
+// Returns how to renew the link of an earlier release; empty if there is none.
+std::string advise_on_old_link(const ResolverOptions& options) {
+    auto old = our_files(options);
+    std::erase_if(old, [](const auto& path) { return !is_old_link_file(path, read_file(path)); });
+    if (old.empty()) return {};
+    const std::string engine = is_ours(podman_file) ? "podman" : "docker";
+    return "run 'roster resolver setup" +
+           (old == std::vector{link_unit_file} ? " --for " + engine : "") + "' again";
+}
+
 int tell_status(const Console& console, const ResolverOptions& options) {
     const auto config = read_config(console, options);
     if (!config) return exit_failed;
@@ -28,7 +39,7 @@ int tell_status(const Console& console, const ResolverOptions& options) {
     if (!agent.value) return fail_resolver(console, "status", agent.error);
     const auto host = look_at_host(options);
     const auto node = node_name(*config);
-    StatusQuestion question{*agent.value, node, detect(host), {}, ::if_nametoindex(link_name) != 0};
+    StatusQuestion question{*agent.value, node, detect(host), {}, host.has_link};
     for (const auto& path : our_files(options)) question.files.push_back(path.string());
     if (is_replaced(host)) question.files.push_back(resolv_conf_file.string());
     question.asks_dns =
@@ -43,7 +54,14 @@ int tell_status(const Console& console, const ResolverOptions& options) {
     }
     question.after.push_back(
         judge_virtual(config->connections, connections::find_hook(config->data_dir)));
+    if (config->connections.is_virtual && question.after.back().advice.empty())
+        question.after.back().advice = find_unusable_names(own_agent(options));
     question.loss = check_kept_names({console, options, *config, host}, *agent.value).why();
+    if (const auto advice = advise_on_old_link(options); !advice.empty()) {
+        question.after.push_back({link_name, "set up by an earlier release", advice});
+        if (const auto own = compare_own_name({}, look_up_own_name()); own.failed())
+            question.loss = own.why() + ": " + advice;
+    }
     const auto status = find_status(question, ask_agent, ask_host);
     print_status(console, status, options.json);
     return status.code;

@@ -5,12 +5,14 @@
 #include "agent/cli/table.hpp"
 
 #include <boost/asio/ip/address.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 
 namespace agent::cli {
@@ -19,9 +21,10 @@ namespace {
 namespace fs = std::filesystem;
 namespace asio = boost::asio;
 
-// An address of no network. systemd-resolved uses a link's servers only if the link has an address
-// of global scope.
-const std::string link_prefix = std::string(link_address) + "/32";
+// Before version 252.2, systemd-resolved sends a link's queries through that link, even to
+// 127.0.0.1 (systemd's issue 25397). This route delivers them. Its metric keeps other packets off it.
+constexpr const char* loopback_prefix = "127.0.0.0/8";
+constexpr const char* loopback_metric = "1000";
 
 const fs::path netdev_file = "/etc/systemd/network/50-roster.netdev";
 const fs::path network_file = "/etc/systemd/network/50-roster.network";
@@ -30,7 +33,6 @@ const fs::path unmanaged_file = "/etc/NetworkManager/conf.d/90-roster-link.conf"
 const fs::path dnsmasq_file = "/etc/dnsmasq.d/roster.conf";
 const fs::path unbound_file = "/etc/unbound/unbound.conf.d/roster.conf";
 const fs::path manager_dnsmasq_file = "/etc/NetworkManager/dnsmasq.d/roster.conf";
-const fs::path link_unit_file = "/etc/systemd/system/roster-link.service";
 constexpr const char* resolver_unit = "roster-resolver.service";
 constexpr const char* link_unit = "roster-link.service";
 
@@ -52,41 +54,81 @@ net::HostPort reachable(net::HostPort listener) {
     return listener;
 }
 
-// "~roster.internal ~10.in-addr.arpa": domains for routing only, not for searching.
-std::string routing_domains(const AgentDns& agent) {
-    std::string all;
-    for (const auto& zone : agent.zones) all += (all.empty() ? "~" : " ~") + zone;
+// "~roster.internal", "~10.in-addr.arpa": domains for routing only, not for searching.
+Command routing_domains(const AgentDns& agent) {
+    Command all;
+    for (const auto& zone : agent.zones) all.push_back("~" + zone);
     return all;
 }
 
-// systemd-networkd creates a link whose DNS server gets only queries for the agent's names. A
-// server in resolved.conf would get all others too.
-void plan_networkd(const AgentDns& agent, ResolverPlan& plan) {
+Command add_link() { return {"ip", "link", "add", link_name, "type", "dummy"}; }
+
+Command add_address(const std::string& address, const char* scope) {
+    return {"ip", "address", "replace", address + "/32", "dev", link_name, "scope", scope};
+}
+
+// Earlier releases gave the address the scope `global`, which `replace` does not change.
+std::vector<Command> start_link() {
+    return {set_link_up,
+            {"ip", "-6", "address", "flush", "dev", link_name},
+            {"ip", "address", "flush", "dev", link_name, "scope", "global"},
+            add_address(link_address, "host")};
+}
+
+// Gives the link a DNS server that gets only queries for the agent's names. A server in
+// resolved.conf would get all others too.
+std::vector<Command> configure_link(const AgentDns& agent) {
+    auto commands = start_link();
+    commands.push_back(add_address(resolved_address, "site"));
+    commands.push_back({"ip", "route", "replace", "local", loopback_prefix, "dev", link_name});
+    commands.back().insert(commands.back().end(), {"metric", loopback_metric});
+    commands.push_back({"resolvectl", "domain", link_name});
+    std::ranges::copy(routing_domains(agent), std::back_inserter(commands.back()));
+    for (const auto* feature : {"default-route", "dnssec", "dnsovertls", "llmnr", "mdns"})
+        commands.push_back({"resolvectl", feature, link_name, "no"});
+    commands.push_back({"resolvectl", "dns", link_name, net::format(agent.server)});
+    return commands;
+}
+
+// systemd-networkd creates the link from its next start on. Until then, commands do the same.
+void plan_networkd(const AgentDns& agent, const HostFacts& host, ResolverPlan& plan) {
     plan.files.push_back(file(netdev_file, "[NetDev]\nName=roster0\nKind=dummy\n"));
-    plan.files.push_back(file(network_file,
-                              "[Match]\nName=roster0\n\n"
-                              "[Link]\nRequiredForOnline=no\n\n"
-                              "[Address]\nAddress=" +
-                                  link_prefix +
-                                  "\nScope=global\nDuplicateAddressDetection=none\n\n"
-                                  "[Network]\nDNS=" +
-                                  net::format(agent.server) +
-                                  "\nDomains=" + routing_domains(agent) +
-                                  "\nDNSDefaultRoute=no\nDNSSEC=no\nDNSOverTLS=no\n"
-                                  "LLMNR=no\nMulticastDNS=no\n"
-                                  "LinkLocalAddressing=no\nIPv6AcceptRA=no\n"));
-    plan.commands = {{"networkctl", "reload"}};
+    plan.files.push_back(file(
+        network_file,
+        fmt::format("[Match]\nName=roster0\n\n"
+                    "[Link]\nRequiredForOnline=no\n\n"
+                    "[Address]\nAddress={}/32\nScope=host\n"
+                    "DuplicateAddressDetection=none\n\n"
+                    "[Address]\nAddress={}/32\nScope=200\n\n"
+                    "[Route]\nType=local\nDestination={}\nMetric={}\n\n"
+                    "[Network]\nDNS={}\nDomains={}\nDNSDefaultRoute=no\nDNSSEC=no\nDNSOverTLS=no\n"
+                    "LLMNR=no\nMulticastDNS=no\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n",
+                    link_address,
+                    resolved_address,
+                    loopback_prefix,
+                    loopback_metric,
+                    net::format(agent.server),
+                    line_of(routing_domains(agent)))));
+    if (host.is_image) return;
+    if (!host.has_link) plan.commands.push_back(add_link());
+    std::ranges::copy(configure_link(agent), std::back_inserter(plan.commands));
 }
 
-// The start of a unit's [Service] that creates the link.
-std::string link_commands() {
-    return "[Service]\nType=oneshot\nRemainAfterExit=yes\n"
-           "ExecStart=-ip link add roster0 type dummy\n"
-           "ExecStart=ip address replace " +
-           link_prefix + " dev roster0\nExecStart=ip link set roster0 up\n";
+// The [Service] of a unit that creates the link, and then runs these commands.
+std::string format_link_service(const std::vector<Command>& commands) {
+    auto text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=-" + line_of(add_link());
+    for (const auto& command : commands) text += "\nExecStart=" + line_of(command);
+    return text + "\nExecStop=-ip link delete roster0\n\n";
 }
 
-// Tells NetworkManager to leave the link alone.
+HostFile plan_link_unit() {
+    return file(link_unit_file,
+                "[Unit]\nDescription=Containers ask the Roster agent at " +
+                    std::string(link_address) + "\nBefore=roster.service docker.service\n\n" +
+                    format_link_service(start_link()) + "[Install]\nWantedBy=multi-user.target\n");
+}
+
+// Tells NetworkManager to leave the link alone. Its reload only reads its configuration.
 void plan_unmanaged(const HostFacts& host, ResolverPlan& plan) {
     if (host.programs.count("NetworkManager") == 0) return;
     plan.files.push_back(
@@ -96,38 +138,30 @@ void plan_unmanaged(const HostFacts& host, ResolverPlan& plan) {
 
 // Creates the same link where systemd-networkd does not run, each time systemd-resolved starts.
 void plan_unit(const AgentDns& agent, ResolverPlan& plan) {
-    std::string text = "[Unit]\n"
-                       "Description=Names below " +
-                       agent.zones.front() +
-                       " come from the Roster agent\n"
-                       "After=systemd-resolved.service\nPartOf=systemd-resolved.service\n\n" +
-                       link_commands() + "ExecStart=resolvectl dns roster0 " +
-                       net::format(agent.server) + "\nExecStart=resolvectl domain roster0 " +
-                       routing_domains(agent) +
-                       "\n"
-                       "ExecStart=resolvectl default-route roster0 no\n";
-    for (const auto* feature : {"dnssec", "dnsovertls", "llmnr", "mdns"}) {
-        text += std::string("ExecStart=resolvectl ") + feature + " roster0 no\n";
-    }
-    text += "ExecStop=ip link delete roster0\n\n[Install]\nWantedBy=systemd-resolved.service\n";
-    plan.files.push_back(file(unit_file, text));
-    plan.commands = {{"systemctl", "daemon-reload"},
-                     {"systemctl", "enable", resolver_unit},
-                     {"systemctl", "restart", resolver_unit}};
+    plan.files.push_back(
+        file(unit_file,
+             "[Unit]\nDescription=Names below " + agent.zones.front() +
+                 " come from the Roster agent\n"
+                 "After=systemd-resolved.service\nPartOf=systemd-resolved.service\n\n" +
+                 format_link_service(configure_link(agent)) +
+                 "[Install]\nWantedBy=systemd-resolved.service\n"));
+    plan.commands.insert(plan.commands.end(),
+                         {{"systemctl", "daemon-reload"},
+                          {"systemctl", "enable", resolver_unit},
+                          {"systemctl", "restart", resolver_unit}});
 }
 
 Parsed<ResolverPlan> plan_resolved(const AgentDns& agent, const HostFacts& host) {
     ResolverPlan plan;
     plan.needs = "/etc/systemd";
     plan_unmanaged(host, plan);
-    ResolverPlan link;
     if (host.programs.count("systemd-networkd") > 0) {
-        plan_networkd(agent, link);
+        plan_networkd(agent, host, plan);
     } else {
-        plan_unit(agent, link);
+        plan_unit(agent, plan);
     }
-    plan.files.insert(plan.files.end(), link.files.begin(), link.files.end());
-    plan.commands.insert(plan.commands.end(), link.commands.begin(), link.commands.end());
+    // That unit sets the same address at each boot, and may be of an earlier release.
+    if (host.has_link_unit) plan.files.push_back(plan_link_unit());
     return {std::move(plan), {}};
 }
 
@@ -173,7 +207,7 @@ Parsed<ResolverPlan> plan_network_manager(const AgentDns& agent) {
     plan.needs = "/etc/NetworkManager";
     plan.files = {file(manager_file, "[main]\ndns=dnsmasq\n"),
                   file(manager_dnsmasq_file, dnsmasq_lines(agent))};
-    plan.commands = {{"systemctl", "restart", "NetworkManager"}};
+    plan.commands = {{"systemctl", "reload", "NetworkManager"}};
     plan.notes = {"NetworkManager runs its own dnsmasq for this: install dnsmasq-base"};
     return {std::move(plan), {}};
 }
@@ -203,6 +237,12 @@ void plan_forwarding(const AgentDns& agent,
 std::string find_writer(const ResolverPlan& plan, const HostFacts& host) {
     const auto& link = host.resolv_conf_link;
     const auto name = resolv_conf_file.string();
+    if (link.find("systemd/resolve/") != std::string::npos && host.is_stub_off) {
+        return name + " belongs to systemd-resolved, which does not listen on 127.0.0.53. Either "
+                      "run it with DNSStubListener=yes, or replace the link by a file with 'cp "
+                      "--remove-destination /run/systemd/resolve/resolv.conf /etc/resolv.conf'. "
+                      "Then run this again";
+    }
     // This file bypasses systemd-resolved, so routing domains have no effect.
     if (link.ends_with("systemd/resolve/resolv.conf")) {
         return name + " bypasses systemd-resolved: make it a link to "
@@ -210,7 +250,9 @@ std::string find_writer(const ResolverPlan& plan, const HostFacts& host) {
     }
     if (link.ends_with("systemd/resolve/stub-resolv.conf"))
         return name + " belongs to systemd-resolved: leave out --for resolv.conf";
-    if (link.find("resolvconf/") != std::string::npos) {
+    const bool is_openresolv =
+        host.has_resolvconf && host.resolv_conf.starts_with("# Generated by resolvconf");
+    if (is_openresolv || link.find("resolvconf/") != std::string::npos) {
         const auto advice = name + " belongs to resolvconf: ";
         // The user writes them, because `remove` must not take them from the host's only server.
         std::string lines;
@@ -221,6 +263,9 @@ std::string find_writer(const ResolverPlan& plan, const HostFacts& host) {
                    "put these lines into a new file in roster.d, restart the agent, and run this "
                    "again" +
                    lines;
+        if (is_openresolv)
+            return advice + "add 'name_servers=" + plan.nameserver +
+                   "' to /etc/resolvconf.conf, run 'resolvconf -u', and run this again";
         return advice + "run 'echo nameserver " + plan.nameserver +
                " | resolvconf -a lo.roster' as root after each start of the host. This puts the "
                "agent last in its list";
@@ -229,8 +274,8 @@ std::string find_writer(const ResolverPlan& plan, const HostFacts& host) {
         return name + " is a link to " + link +
                ", which another program writes: configure that program instead";
     }
-    if (host.resolv_conf.find("Generated by NetworkManager") != std::string::npos &&
-        host.programs.count("NetworkManager") > 0) {
+    if (is_of_network_manager(host) &&
+        host.resolv_conf.find("Generated by NetworkManager") != std::string::npos) {
         return name + " belongs to NetworkManager, which would overwrite it: use --for "
                       "networkmanager, or set dns=none in [main] of its configuration";
     }
@@ -258,9 +303,13 @@ Parsed<ResolverPlan> plan_resolv_conf(const AgentDns& agent, const HostFacts& ho
     if (!others.empty()) plan_forwarding(agent, conf, others, plan.settings);
     plan_timeout(agent, host, plan.settings);
     if (has_old_servers(agent, host)) plan.settings[servers_key] = others;
-    if (auto writer = find_writer(plan, host); !writer.empty())
-        return {std::nullopt, std::move(writer)};
     plan.needs = resolv_conf_file.parent_path();
+    if (auto writer = find_writer(plan, host); !writer.empty()) {
+        // The user has followed the advice.
+        if (plan.settings.empty() && conf.nameservers == std::vector{server})
+            return {std::move(plan), {}};
+        return {std::nullopt, std::move(writer)};
+    }
     const auto& listed = others.empty() ? others : conf.nameservers;
     plan.files = {file(resolv_conf_file, format_with_server(conf, server, listed))};
     plan.notes = {
@@ -445,18 +494,20 @@ make_plan(HostResolver resolver, const AgentDns& agent, const HostFacts& host) {
 ResolverPlan plan_container_link(const HostFacts& host) {
     ResolverPlan plan;
     plan_unmanaged(host, plan);
-    plan.files.push_back(file(link_unit_file,
-                              "[Unit]\nDescription=Containers ask the Roster agent at " +
-                                  std::string(link_address) +
-                                  "\nBefore=roster.service docker.service\n\n" + link_commands() +
-                                  "ExecStop=-ip link delete roster0\n\n"
-                                  "[Install]\nWantedBy=multi-user.target\n"));
-    for (auto command : {Command{"systemctl", "daemon-reload"},
-                         Command{"systemctl", "enable", link_unit},
-                         Command{"systemctl", "restart", link_unit}}) {
-        plan.commands.push_back(std::move(command));
-    }
+    plan.files.push_back(plan_link_unit());
+    // A restart would take the link from systemd-resolved.
+    plan.commands.insert(plan.commands.end(),
+                         {{"systemctl", "daemon-reload"},
+                          {"systemctl", "enable", link_unit},
+                          {"systemctl", host.has_link ? "start" : "restart", link_unit}});
+    if (host.has_link) std::ranges::copy(start_link(), std::back_inserter(plan.commands));
     return plan;
+}
+
+bool is_old_link_file(const fs::path& path, std::string_view text) {
+    if (path == network_file) return text.find("Scope=host") == std::string_view::npos;
+    return (path == unit_file || path == link_unit_file) &&
+           text.find("scope host") == std::string_view::npos;
 }
 
 ResolverPlan plan_virtual(const fs::path& settings, bool has_helper) {
@@ -493,11 +544,12 @@ std::vector<fs::path> planned_files() {
             helper_drop_in};
 }
 
-RemovalPlan make_removal(const std::vector<fs::path>& files) {
+RemovalPlan make_removal(const std::vector<fs::path>& files, bool has_link) {
     const auto has = [&](const fs::path& path) {
         return std::find(files.begin(), files.end(), path) != files.end();
     };
     RemovalPlan plan;
+    if (has(netdev_file) && has_link) plan.before.push_back({"ip", "link", "delete", link_name});
     if (has(unit_file)) {
         plan.before.push_back({"systemctl", "disable", "--now", resolver_unit});
         plan.after.push_back({"systemctl", "daemon-reload"});
@@ -506,10 +558,6 @@ RemovalPlan make_removal(const std::vector<fs::path>& files) {
         plan.before.push_back({"systemctl", "disable", "--now", link_unit});
         plan.after.push_back({"systemctl", "daemon-reload"});
     }
-    if (has(netdev_file)) {
-        plan.before.push_back({"networkctl", "delete", "roster0"});
-        plan.after.push_back({"networkctl", "reload"});
-    }
     if (has(helper_drop_in)) {
         plan.after.push_back({"systemctl", "daemon-reload"});
         plan.after.push_back({"systemctl", "try-restart", "roster-host.service"});
@@ -517,7 +565,7 @@ RemovalPlan make_removal(const std::vector<fs::path>& files) {
     if (has(unmanaged_file)) plan.after.push_back({"systemctl", "reload", "NetworkManager"});
     if (has(dnsmasq_file)) plan.told.push_back({"systemctl", "restart", "dnsmasq"});
     if (has(unbound_file)) plan.told.push_back({"systemctl", "restart", "unbound"});
-    if (has(manager_file)) plan.told.push_back({"systemctl", "restart", "NetworkManager"});
+    if (has(manager_file)) plan.told.push_back({"systemctl", "reload", "NetworkManager"});
     return plan;
 }
 

@@ -4,7 +4,8 @@
 // Fed by:  resolver_command.
 // Thread:  any; pure functions.
 // Holds:   every file begins with file_mark, so that `roster resolver remove` recognises it. Only
-//          new files are written, except for /etc/resolv.conf.
+//          new files are written, except for /etc/resolv.conf. No command reloads systemd-networkd or
+//          restarts NetworkManager: they would remove the addresses and routes of other programs.
 // Fails:   returns a sentence that says what to change.
 // Source:  systemd.netdev(5), systemd.network(5), resolved.conf(5), resolvectl(1), dnsmasq(8),
 //          unbound.conf(5), NetworkManager.conf(5), resolv.conf(5).
@@ -23,9 +24,14 @@
 
 namespace agent::cli {
 
-// The link that systemd-resolved uses, and its address. Containers can ask the agent there.
-inline constexpr const char* link_name = "roster0";
+// systemd-resolved and nss-myhostname answer the host's own name with all its addresses but those of the
+// scope `host`, and getaddrinfo() puts link-local ones first. So the address for containers has that scope.
 inline constexpr const char* link_address = "169.254.53.53";
+// But systemd-resolved uses a link only if it has an address of a wider scope. This one is not link-local and
+// has the scope `site`, so it comes last. No network has it (RFC 6890 §2.1).
+inline constexpr const char* resolved_address = "192.0.0.53";
+
+inline const Command set_link_up{"ip", "link", "set", link_name, "up"};
 
 inline const std::filesystem::path resolv_conf_file = "/etc/resolv.conf";
 inline const std::filesystem::path podman_file = "/etc/containers/containers.conf.d/90-roster.conf";
@@ -89,6 +95,9 @@ Parsed<ResolverPlan> make_plan(HostResolver resolver, const AgentDns& agent, con
 // Creates the link with an address that containers can ask.
 ResolverPlan plan_container_link(const HostFacts& host);
 
+// Whether a file of setup creates the link as releases before 0.6.0 did.
+bool is_old_link_file(const std::filesystem::path& path, std::string_view text);
+
 // Switches [connections] on in the file `settings`, and gives the root helper its privileges.
 ResolverPlan plan_virtual(const std::filesystem::path& settings, bool has_helper);
 
@@ -101,6 +110,6 @@ struct RemovalPlan {
 
 // Every file that a plan may write, except resolv.conf and the agent's settings.
 std::vector<std::filesystem::path> planned_files();
-RemovalPlan make_removal(const std::vector<std::filesystem::path>& files);
+RemovalPlan make_removal(const std::vector<std::filesystem::path>& files, bool has_link = true);
 
 }  // namespace agent::cli

@@ -65,7 +65,8 @@ coord::Fallible prove_agent(const AgentProof& proof) {
 
 Lookup ask_host_anew(const std::string& name) {
     ::setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);  // The default is 5 s, twice.
-    const auto end = run_to_end({"getent", "ahosts", name});
+    const auto end =
+        run_to_end({"getent", "ahosts", name}, 20s);  // With `use-vc`, it waits for ever.
     Lookup found{{}, end.error, false};
     std::istringstream lines(end.output);
     for (std::string line; std::getline(lines, line);) {

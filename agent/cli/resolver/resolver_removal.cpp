@@ -149,7 +149,7 @@ int remove_resolver_setup(const Console& console, const ResolverOptions& options
     const auto lock = lock_host(console, options);
     const auto files = our_files(options);
     const auto restored = find_restored(options);
-    auto plan = make_removal(files);
+    auto plan = make_removal(files, look_at_host(options).has_link);
     if (restored.docker) plan.told.push_back({"systemctl", "restart", "docker"});
     const bool is_virtual = has_virtual(console, options);
     const bool has_settings = is_live(options) && is_ours(dns_settings_file(options));

@@ -2,12 +2,14 @@
 
 #include "agent/cli/resolver/agent_settings.hpp"
 #include "agent/cli/resolver/container_setup.hpp"
+#include "agent/cli/resolver/host_network.hpp"
 #include "agent/cli/resolver/kept_names.hpp"
 #include "agent/cli/resolver/resolv_conf.hpp"
 #include "agent/cli/resolver/virtual_setup.hpp"
 #include "coord/base/fallible.hpp"
 
 #include <algorithm>
+#include <net/if.h>
 #include <unistd.h>
 
 namespace agent::cli {
@@ -24,7 +26,7 @@ void tell_of_other_setups(const ResolverSetup& setup, const ResolverPlan& plan) 
             });
         // Files for containers and virtual addresses do not conflict with any resolver.
         if (path == helper_drop_in || path.extension() == ".toml") continue;
-        if (is_planned || path == podman_file || path.filename() == "roster-link.service") continue;
+        if (is_planned || path == podman_file || path == link_unit_file) continue;
         setup.console.out << "warning: " << path.string()
                           << " is left from another setup: run 'roster resolver remove' first\n";
     }
@@ -62,6 +64,35 @@ coord::Fallible check_plan(ResolverSetup& setup, HostResolver resolver, const Re
     return coord::failure(checked.why() + ". Nothing was changed");
 }
 
+// systemd-networkd takes over a new link that one of its files matches, and clears the link first.
+void await_networkd() {
+    repeat_until(3s, [] {
+        const auto state = run_to_end({"networkctl", "list", "--no-legend", link_name}).output;
+        return state.find("unmanaged") != std::string::npos ||
+               state.find("configured") != std::string::npos;
+    });
+}
+
+// Ends at the first command that fails.
+bool run_in_order(const Console& console, const std::vector<Command>& commands) {
+    return std::ranges::all_of(commands, [&](const Command& command) {
+        if (!run_all(console, "setup", {command})) return false;
+        if (command == set_link_up) await_networkd();
+        return true;
+    });
+}
+
+void tell_of_success(const ResolverSetup& setup) {
+    const auto& domain = setup.config.domain;
+    setup.console.out << "Programs on this host find names below " << domain << ".\n";
+    if (setup.options.is_virtual || setup.config.connections.is_virtual) return;
+    setup.console.out
+        << "But their connections to a dead host can hang for minutes, and many use only one "
+           "instance.\nTo prevent both, run 'roster resolver setup --virtual', and give them "
+           "NAME.virtual."
+        << domain << ".\n";
+}
+
 int apply(ResolverSetup& setup,
           HostResolver resolver,
           const AgentDns& agent,
@@ -72,10 +103,13 @@ int apply(ResolverSetup& setup,
         return fail_resolver(console, "setup", checked.why());
     const bool runs = may_restart(setup, resolver);
     const auto known = runs && !is_resolv_conf ? find_known_names(setup) : std::vector<KnownName>();
+    const bool is_tested = runs || (is_live(setup.options) && is_resolv_conf);
+    HostNetwork network;
     const HeldSignals held(console);
     try {
         if (const auto prepared = prepare_agent(setup, plan); prepared.failed())
             return put_back(setup, {}, false, prepared.why());
+        if (is_tested) network = look_at_network();
         write_files(setup, plan);
         write_domain_link(setup);
     } catch (...) {
@@ -86,32 +120,35 @@ int apply(ResolverSetup& setup,
     tell_of_reverse_zones(setup);
     tell_of_other_setups(setup, plan);
     if (!runs) tell_commands(console, plan.commands);
-    if (!runs && !(is_live(setup.options) && is_resolv_conf)) return exit_ok;
-    if (runs && !run_all(console, "setup", plan.commands))
-        return put_back(setup, plan, runs, "not all commands succeeded");
+    if (!is_tested) return exit_ok;
+    if (runs && !run_in_order(console, plan.commands)) {
+        const bool lacks_link =
+            resolver == HostResolver::systemd_resolved && ::if_nametoindex(link_name) == 0;
+        return put_back(setup,
+                        plan,
+                        runs,
+                        lacks_link ? "cannot create the link roster0, which needs the kernel's "
+                                     "module 'dummy' and the program 'ip'"
+                                   : "not all commands succeeded");
+    }
     const auto node = node_name(setup.config);
     const bool has_agent = is_resolv_conf || !ask_agent(agent.server, node).addresses.empty();
     const auto found = has_agent ? prove_host(node, is_resolv_conf ? 2s : 5s) : coord::Fallible();
     const auto servers = parse_resolv_conf(read_file(resolv_conf_file)).nameservers;
     if (const auto kept = prove_known_names(known, servers); kept.failed())
         return put_back(setup, plan, runs, kept.why());
+    if (const auto kept = prove_network(network); kept.failed())
+        return put_back(setup, plan, runs, kept.why());
     if (!has_agent) {
         console.out << "the agent does not answer on " << net::format(agent.server)
                     << ": start it, then run 'roster resolver status'\n";
         return exit_ok;
     }
-    if (!found.failed()) {
-        if (const auto on = is_resolv_conf ? enable_agent(console) : coord::Fallible(); on.failed())
-            return put_back(setup, plan, runs, on.why());
-        console.out << "Programs on this host find names below " << setup.config.domain << ".\n";
-        return exit_ok;
-    }
-    // The new link affects no other names, and may need a moment.
-    if (resolver == HostResolver::systemd_resolved) {
-        console.out << found.why() << " yet: run 'roster resolver status' in a moment\n";
-        return exit_ok;
-    }
-    return put_back(setup, plan, runs, found.why());
+    if (found.failed()) return put_back(setup, plan, runs, found.why());
+    if (const auto on = is_resolv_conf ? enable_agent(console) : coord::Fallible(); on.failed())
+        return put_back(setup, plan, runs, on.why());
+    tell_of_success(setup);
+    return exit_ok;
 }
 
 std::optional<ContainerEngine> parse_engine(const std::string& name) {

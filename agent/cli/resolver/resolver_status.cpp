@@ -43,7 +43,7 @@ std::string advice(const StatusQuestion& question) {
         return "run 'roster resolver setup'";
     if (question.resolver == HostResolver::systemd_resolved && !question.has_link)
         return std::string("'roster resolver setup' has run, but there is no link ") + link_name +
-               ": see the journal of systemd-networkd or roster-resolver.service";
+               ": run it again";
     return "run 'roster resolver setup' again, and check that " +
            std::string(name_of(question.resolver)) + " runs and has reloaded its configuration";
 }

@@ -258,8 +258,15 @@ void undo_setup(ResolverSetup& setup) {
 
 int put_back(ResolverSetup& setup, const ResolverPlan& plan, bool has_run, const std::string& why) {
     std::vector<fs::path> files;
-    for (const auto& file : plan.files) files.push_back(file.path);
-    const auto removal = make_removal(files);
+    std::vector<fs::path> new_files;  // The link and the units of an earlier setup stay.
+    for (const auto& file : plan.files) {
+        files.push_back(file.path);
+        if (setup.change.is_new(file.path)) new_files.push_back(file.path);
+    }
+    auto removal = make_removal(files);
+    removal.before = make_removal(new_files, !setup.host.has_link).before;
+    if (setup.host.has_link_unit && !removal.before.empty())
+        removal.after.push_back({"systemctl", "try-restart", link_unit_file.filename()});
     const auto run_quietly = [&](const std::vector<Command>& commands) {
         for (const auto& command : commands) {
             if (has_run) run_to_end(command);
@@ -269,7 +276,7 @@ int put_back(ResolverSetup& setup, const ResolverPlan& plan, bool has_run, const
     undo_setup(setup);
     run_quietly(removal.after);
     run_quietly(removal.told);
-    return fail_resolver(setup.console, "setup", why + ". Everything is as it was before");
+    return fail_resolver(setup.console, "setup", why + ". The setup was undone");
 }
 
 }  // namespace agent::cli

@@ -37,7 +37,7 @@ std::string choose_unrouted(const std::string& current, const net::OwnAddresses&
     const bool has_none = net::is_loopback_host(current);
     if (!has_none && net::find_address(addresses, current) != nullptr) return current;
     for (const auto& own : addresses) {
-        const bool is_local = net::is_loopback_host(own.address) ||
+        const bool is_local = net::is_loopback_host(own.address) || own.interface == "roster0" ||
                               own.address.starts_with("169.254.") ||
                               own.address.starts_with("fe80:");
         if (!is_local && (has_none || net::is_in_subnet(current, own))) return own.address;

@@ -84,13 +84,17 @@ TEST(ResolverPlan, systemd_networkd_makes_a_link_that_is_asked_for_our_zones_alo
     EXPECT_EQ(text_of(plan, "/etc/systemd/network/50-roster.netdev"),
               "[NetDev]\nName=roster0\nKind=dummy\n");
     const auto network = text_of(plan, "/etc/systemd/network/50-roster.network");
-    EXPECT_NE(network.find("Address=169.254.53.53/32\nScope=global\n"), std::string::npos)
+    EXPECT_NE(network.find("Address=169.254.53.53/32\nScope=host\n"),
+              std::string::npos)
         << network;
     EXPECT_NE(network.find("\nDNS=127.0.0.1:8600\nDomains=~roster.internal ~10.in-addr.arpa\n"
                            "DNSDefaultRoute=no\n"),
               std::string::npos)
         << network;
-    EXPECT_EQ(plan.commands, (std::vector<agent::cli::Command>{{"networkctl", "reload"}}));
+    for (const auto& command : plan.commands)
+        EXPECT_TRUE(command[0] == "ip" || command[0] == "resolvectl") << command[0];
+    EXPECT_FALSE(agent::cli::is_old_link_file(plan.files[1].path, plan.files[1].text));
+    EXPECT_TRUE(agent::cli::is_old_link_file(plan.files[1].path, "Address=169.254.53.53/32\n"));
 }
 
 TEST(ResolverPlan, without_networkd_a_unit_makes_the_link_after_resolved) {
@@ -102,7 +106,7 @@ TEST(ResolverPlan, without_networkd_a_unit_makes_the_link_after_resolved) {
           "ExecStart=resolvectl dns roster0 127.0.0.1:8600\n",
           "ExecStart=resolvectl domain roster0 ~roster.internal ~10.in-addr.arpa\n",
           "ExecStart=resolvectl default-route roster0 no\n",
-          "ExecStop=ip link delete roster0\n"}) {
+          "ExecStop=-ip link delete roster0\n"}) {
         EXPECT_NE(unit.find(line), std::string::npos) << line << "is not in\n" << unit;
     }
     EXPECT_EQ(plan.commands.back(),
@@ -334,7 +338,7 @@ TEST(ResolverPlan, every_file_is_known_to_removal_and_every_program_hears_of_it)
                 paths.push_back(file.path);
             }
             const auto removal = agent::cli::make_removal(paths);
-            EXPECT_FALSE(removal.after.empty() && removal.told.empty());
+            EXPECT_FALSE(removal.before.empty() && removal.told.empty());
         }
     }
     EXPECT_TRUE(agent::cli::make_removal({}).before.empty());
