@@ -186,6 +186,23 @@ class SinkTest(unittest.TestCase):
     def sink(self, name="edge"):
         return next(sink for sink in self.agent.get("/v1/roster/sinks").json() if sink["Name"] == name)
 
+    def expect_failure_until_mended(self, undo, mend):
+        """The sink fails for a change. It goes on failing when that is undone, until its reload is mended."""
+        def failures():
+            return int(re.search(r'roster_sink_failures_total{sink="edge"} (\d+)', self.agent.get("/metrics").body.decode())[1])
+
+        def has_failed_again():
+            self.agent.put("/v1/agent/reload")  # The sink tries at once.
+            self.assertNotEqual(self.sink()["Error"], "")
+            return failures() >= before + 2
+
+        wait_until("the sink has an error", lambda: self.sink()["Error"], 30)
+        undo()
+        before = failures()
+        wait_until("the sink has failed with the old list", has_failed_again, 60, every=0.3)
+        mend()
+        wait_until("the sink works", lambda: self.agent.put("/v1/agent/reload") and not self.sink()["Error"], 30, every=0.3)
+
     def answering(self, tries=12):
         """Returns the instances that respond through the load balancer."""
         return {fetch(self.port) for _ in range(tries)}
@@ -272,6 +289,20 @@ class Nginx(SinkTest):
         self.assertLessEqual(self.answering(), {str(first.port), str(second.port)})
         shutil.copy(ROOT / "packaging/templates/nginx.mustache", self.template)
         self.expect_state("live")
+
+    def test_it_fails_until_nginx_accepts_a_reload_although_the_old_list_is_back(self):
+        self.agent.stop()
+        self.start_agent(self.sink_table(validate=False))
+        first, second = self.instances(2)
+        self.register(first)
+        self.expect_answers(first)
+        self.expect_state("live")
+        config = self.folder / "nginx.conf"
+        good = config.read_text()
+        config.write_text(good + "no_such_directive;")
+        self.register(second)
+
+        self.expect_failure_until_mended(lambda: self.deregister(second), lambda: config.write_text(good))
 
     def test_nginx_s_reload_needs_no_pid_file_to_report_a_rejected_file(self):
         """Only the running nginx finds out that a port is in use."""
@@ -565,6 +596,40 @@ class Rendering(SinkTest):
         old, _, _, *changes = render("--diff", "--with", "web=0").splitlines(keepends=True)
         self.assertEqual((old, changes), (f"--- {into}\n", [f"-{written}"]))
         self.assertEqual(into.read_text(), written)
+
+
+class BrokenReload(SinkTest):
+    def break_reload(self, keys):
+        """Starts a sink whose program fails for its second instance, and returns that."""
+        self.broken, told = self.folder / "broken", self.folder / "told"
+        self.table = '[[sink]]\nname = "edge"\nservices = ["web"]\nwait_min = "0s"\nwait_max = "0s"\n' + keys.format(f"test ! -e {self.broken} && touch {told}")
+        self.start_agent(self.table)
+        first, second = self.instances(2)
+        self.register(first)
+        wait_until("the sink has the instance", lambda: told.exists() and not self.sink()["Unknown"] and self.sink()["Live"] == self.sink()["Wanted"])
+        self.broken.touch()
+        self.register(second)
+        return second
+
+    def break_template(self):
+        (self.folder / "template").write_text("{{#services}}{{#instances}}{{endpoint}}\n{{/instances}}{{/services}}")
+        return self.break_reload(f'kind = "template"\ntemplate = "{self.folder}/template"\ninto = "{self.folder}/ports"\nreload = "{{}}"\n')
+
+    def test_a_template_fails_until_a_reload_succeeds(self):
+        second = self.break_template()
+        self.expect_failure_until_mended(lambda: self.deregister(second), self.broken.unlink)
+
+    def test_a_template_still_fails_after_a_restart_of_the_agent(self):
+        second = self.break_template()
+        wait_until("the sink has an error", lambda: self.sink()["Error"])
+        self.deregister(second)
+        self.agent.terminate()
+        self.start_agent(self.table)
+        self.expect_failure_until_mended(lambda: None, self.broken.unlink)
+
+    def test_a_program_fails_until_it_succeeds(self):
+        second = self.break_reload('kind = "exec"\ncommand = "{}"\n')
+        self.expect_failure_until_mended(lambda: self.deregister(second), self.broken.unlink)
 
 
 class HaproxyMap(SinkTest):
@@ -991,6 +1056,18 @@ frontend web
 
         wait_until("HAProxy has the backend and its server", lambda: set(self.servers("api")) == {f"api-{first.port}.{self.agent.node}"})
         wait_until("the sink has no error", lambda: self.sink()["Error"] == "")
+
+    def test_it_fails_until_a_reload_succeeds_although_it_lacks_nothing(self):
+        broken = self.folder / "broken"
+        table = self.sink_table(backend=["balance static-rr"])  # A new server needs a reload.
+        self.agent.stop()
+        self.start_agent(re.sub("reload = .*", f'reload = "test ! -e {broken} && kill -USR2 {self.haproxy.pid}"', table))
+        first, = self.instances(1)
+        self.assertEqual(self.sink()["Error"], "")
+        broken.touch()
+        self.register(first)
+
+        self.expect_failure_until_mended(lambda: self.deregister(first), broken.unlink)
 
     def test_the_error_for_a_rejected_server_quotes_haproxy(self):
         self.agent.stop()

@@ -150,6 +150,7 @@ coord::Task<Outcome> HaproxySink::apply(DesiredSet set) {
     const bool lacks_lines = process_.id != 0 && !process_.has_lines;
     if (lacks_lines)
         needs.emplace_back("HAProxy has not read the current " + config_.into.string());
+    if (needs.empty() && !reload_failure_.empty()) needs.emplace_back("HAProxy needs a reload");
 
     const bool is_stale = is_full || file_->set != set || file_->outcome.result.failed();
     if (is_stale && !file_->is_busy && !needs.empty()) {
@@ -236,6 +237,7 @@ coord::Task<void> HaproxySink::meet(HaproxyProcess process) {
     const bool is_new = process.id != process_.id;
     process_ = std::move(process);
     if (!is_new) co_return;
+    reload_failure_.clear();
     settled_.clear();
     // If HAProxy runs in a container, another process may have this number here.
     const bool is_here = co_await on_disk(
@@ -282,16 +284,20 @@ HaproxySink::make_up_for(std::vector<std::string> lacks, const DesiredSet& set, 
         complain(", even after a reload: does it read " + config_.into.string() + "?");
     } else if (file_->is_busy || file_->set != set || now_() - reloaded_at_ < reload_interval) {
         outcome.is_behind = true;
+        if (!reload_failure_.empty()) outcome.result = coord::failure(reload_failure_);
     } else {
         reloaded_at_ = now_();
         outcome.result = co_await reload();
-        if (outcome.result.failed()) co_return;
-        const bool is_taken_up = co_await has_new_process();
-        if (!is_taken_up) {
-            outcome.result = coord::failure(
-                lacks.front() + ", and did not start a new process after a reload: see its log");
-            co_return;
+        if (!outcome.result.failed()) {
+            const bool is_taken_up = co_await has_new_process();
+            if (!is_taken_up)
+                outcome.result =
+                    coord::failure(lacks.front() +
+                                   ", and did not start a new process after a reload: see its log");
         }
+        reload_failure_ = outcome.result.why();
+        reloaded_for_.clear();
+        if (outcome.result.failed()) co_return;
         reloaded_for_ = std::move(lacks);
         compared_at_ = {};  // The next attempt compares everything.
         outcome.is_behind = true;

@@ -98,6 +98,7 @@ private:
     std::string unreadable_;                         // a file that may have more keywords
     std::vector<std::string> reloaded_for_;          // what HAProxy lacked
     Clock::time_point reloaded_at_;
+    std::string reload_failure_;  // empty once a new process has answered
 };
 
 }  // namespace agent::sinks

@@ -82,12 +82,14 @@ coord::Fallible PlacedFile::stage(const std::string& content) {
 
 void PlacedFile::drop() { ::unlink(candidate_.c_str()); }
 
+coord::Fallible PlacedFile::withdraw_approval() {
+    if (!is_approved() || ::link(path_.c_str(), last_good_.c_str()) == 0) return {};
+    // A file that does not exist yet counts as empty.
+    return errno == ENOENT ? write_file(last_good_, "") : failed_to("keep", path_);
+}
+
 coord::Fallible PlacedFile::swap() {
-    if (is_approved() && ::link(path_.c_str(), last_good_.c_str()) != 0) {
-        if (errno != ENOENT) return failed_to("keep", path_);
-        // A file that does not exist yet counts as empty.
-        if (auto written = write_file(last_good_, ""); written.failed()) return written;
-    }
+    if (auto kept = withdraw_approval(); kept.failed()) return kept;
     if (::rename(candidate_.c_str(), path_.c_str()) != 0) return failed_to("replace", path_);
     return {};
 }

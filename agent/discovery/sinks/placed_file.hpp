@@ -27,7 +27,8 @@ public:
     void drop();                                        // removes it
     coord::Fallible swap();                             // puts it in place
     coord::Fallible approve();
-    coord::Fallible restore();  // the last good file
+    coord::Fallible restore();            // the last good file
+    coord::Fallible withdraw_approval();  // of the file in place, which stays the last good one
 
 private:
     std::filesystem::path path_;

@@ -129,9 +129,14 @@ coord::Task<coord::Fallible> Placing::reload(const std::string& content, bool wa
         auto replaced = co_await replace(content);
         co_return replaced.failed() ? std::move(replaced) : std::move(reloaded);
     }
-    co_return coord::failure(
-        "restored the last good file, because " + reloaded.why() +
-        (again.failed() ? "; the reload failed again with the restored file" : ""));
+    auto why = "restored the last good file, because " + reloaded.why();
+    if (again.failed()) why += "; the reload failed again with the restored file";
+    // A reload stays due, also for this content. The command alone proves nothing for nginx.
+    if (again.failed() || host::replaces_workers(before_->program)) {
+        const auto due = co_await on_disk(disk_, [this] { return file_.withdraw_approval(); });
+        if (due.failed()) why += "; " + due.why();
+    }
+    co_return coord::failure(std::move(why));
 }
 
 coord::Task<coord::Fallible> Placing::run(std::vector<std::string> args) {

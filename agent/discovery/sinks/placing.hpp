@@ -10,7 +10,8 @@
 //          only with a pid file.
 // Fails:   the last good file is in place again, and the program has been reloaded. If there is
 //          none, the new file stays if the program is stopped. A program that cannot be seen counts
-//          as stopped if its reload also fails with an empty file.
+//          as stopped if its reload also fails with an empty file. Until a reload has succeeded, each
+//          call tries one, even if the file has the content.
 
 #include "agent/base/host/former_processes.hpp"
 #include "agent/base/host/reload.hpp"
