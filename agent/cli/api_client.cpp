@@ -14,6 +14,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <iostream>
 #include <map>
 #include <optional>
 #include <utility>
@@ -49,6 +50,7 @@ struct Token {
     std::string variable;  // that holds it, or names its file
     std::string text;      // empty: there is none
     std::string fault = {};
+    bool is_forbidden = false;  // its file is for other users
 };
 
 Token checked_token(const char* variable, std::string text) {
@@ -65,15 +67,19 @@ Token read_token_file(const char* variable, const std::string& path) {
     std::ifstream in(path);
     std::string text(token_bytes_max + 1, '\0');
     in.read(text.data(), static_cast<std::streamsize>(text.size()));
-    if (!in.is_open() || in.bad())
-        return fault(std::string(" cannot be read: ") + std::strerror(errno));
+    if (const int error = errno; !in.is_open() || in.bad()) {
+        auto unread = fault(std::string(" cannot be read: ") + std::strerror(error));
+        unread.is_forbidden = error == EACCES;
+        return unread;
+    }
     text.resize(static_cast<std::size_t>(in.gcount()));
     if (text.size() > token_bytes_max) return fault(" is too long for a token");
     std::string token(unquoted(config::to_utf8(text).value_or(text)));
     return token.empty() ? fault(" is empty") : checked_token(variable, std::move(token));
 }
 
-// As for Consul's commands, its file comes before CONSUL_HTTP_TOKEN.
+// As for Consul's commands, its file comes before CONSUL_HTTP_TOKEN. Such variables are often set
+// for all users of a host, and Consul's may be left over.
 Token find_token() {
     if (std::getenv("ROSTER_HTTP_TOKEN") != nullptr)
         return checked_token("ROSTER_HTTP_TOKEN", read_variable("ROSTER_HTTP_TOKEN"));
@@ -81,8 +87,12 @@ Token find_token() {
         const auto path = read_variable(variable);
         if (path.empty()) continue;
         static std::map<std::string, Token> files;  // A pipe can be read only once.
-        if (!files.contains(path)) files.emplace(path, read_token_file(variable, path));
-        return files.at(path);
+        const auto [file, is_new] = files.try_emplace(variable + ("=" + path));
+        auto& token = file->second;
+        if (is_new) token = read_token_file(variable, path);
+        const bool is_consuls = token.variable.starts_with("CONSUL_");
+        if (token.fault.empty() || !(is_consuls || token.is_forbidden)) return token;
+        if (is_new) std::cerr << "roster: warning: " << token.fault << "; going on without it\n";
     }
     return checked_token("CONSUL_HTTP_TOKEN", read_variable("CONSUL_HTTP_TOKEN"));
 }

@@ -48,9 +48,9 @@ bool is_api_address(const std::string& address);
 // Where this host's agent listens: the first usable address in ROSTER_HTTP_LISTEN, or the default.
 std::string own_agent_address();
 
-// Sends the token of ROSTER_HTTP_TOKEN, CONSUL_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN, in this order. If that
-// token cannot be read, every request fails. There is no option for it, because all users of a host can read
-// a command's arguments.
+// Sends the token of ROSTER_HTTP_TOKEN, either token file or CONSUL_HTTP_TOKEN, in this order. It skips a file
+// of other users, and an unusable one of Consul, with a warning. After any other fault, every request fails.
+// There is no option for the token, because all users of a host can read a command's arguments.
 class ApiClient {
 public:
     // `address` must pass is_api_address().

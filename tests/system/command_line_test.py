@@ -232,7 +232,7 @@ class CommandLine(unittest.TestCase):
                            (["validate", "--coord-connect", "a:HUSH@"], {}),
                            (["members"], {"ROSTER_HTTP_ADDR": f"http://a:HUSH@127.0.0.1:{free_port()}"}),
                            (["members"], {"ROSTER_HTTP_ADDR": "http://a:HUSH@127.0.0.1:port"}),
-                           (["members"], {"CONSUL_HTTP_TOKEN_FILE": "HUSH"}), (["members"], {"ROSTER_HTTP_TOKEN": "HUSH\nHUSH"})):
+                           (["members"], {"ROSTER_HTTP_TOKEN_FILE": "HUSH"}), (["members"], {"ROSTER_HTTP_TOKEN": "HUSH\nHUSH"})):
             done = self.roster(*words, env=env)
             self.assertNotEqual(done.returncode, 0, words)
             self.assertNotIn("HUSH", done.stdout + done.stderr)

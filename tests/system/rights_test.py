@@ -241,7 +241,8 @@ class Strangers(unittest.TestCase):
                     {"ROSTER_HTTP_TOKEN_FILE": str(file), "CONSUL_HTTP_TOKEN_FILE": "/nowhere"}):
             self.assertEqual([put("app/a", **env), put("other", **env)], [0, 1], env)
         file.write_text("\n")
-        self.assertEqual([put("other", CONSUL_HTTP_TOKEN_FILE=str(path)) for path in (file, "/nowhere", "/", "/dev/zero")], [1] * 4)
+        self.assertEqual([put("other", ROSTER_HTTP_TOKEN_FILE=str(path)) for path in (file, "/nowhere", "/", "/dev/zero")], [1] * 4)
+        self.assertEqual([put(key, CONSUL_HTTP_TOKEN_FILE="/nowhere", CONSUL_HTTP_TOKEN=secret) for key in ("app/a", "other")], [0, 1])
         self.assertEqual(agent.get("/v1/kv/other").status, 404)
 
     def test_users_can_end_only_their_own_sessions_and_root_all(self):
