@@ -29,6 +29,13 @@ std::string path_of_key(const std::string& key) {
            coord::percent_encode(key, [](char c) { return c == '/' || coord::is_unreserved(c); });
 }
 
+// Consul's commands remove that slash, so people who come from there do not mean it.
+std::string warn_of_slash(const std::string& key) {
+    if (!key.starts_with('/')) return {};
+    return "the leading slash of " + coord::printable(key) +
+           " is part of the name: leave it out, unless your keys begin with a slash";
+}
+
 std::optional<StoredKeys> parse_keys(std::string_view json) {
     if (json.empty()) return StoredKeys();
     auto keys = decode_list(json, read_stored_key);

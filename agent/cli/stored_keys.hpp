@@ -24,6 +24,8 @@ using StoredKeys = std::map<std::string, StoredKey>;  // by key
 
 // "/v1/kv/app/color"
 std::string path_of_key(const std::string& key);
+// Returns a warning if the key or prefix begins with a slash; else empty. Use it for absent keys.
+std::string warn_of_slash(const std::string& key);
 
 // The body is empty if there are none.
 std::optional<StoredKeys> parse_keys(std::string_view json);

@@ -66,8 +66,11 @@ coord::Task<std::optional<ApiFailure>> KeyEnvironment::fetch(Followed& one) {
     const auto the_key = "the key \"" + one.key + "\" for " + one.name;
     if (const auto* failure = std::get_if<ApiFailure>(&result)) {
         one.index = failure->index.empty() ? "0" : failure->index;
-        co_return failure->index.empty() ? *failure
-                                         : ApiFailure{exit_not_found, the_key + " does not exist"};
+        if (failure->index.empty()) co_return *failure;
+        auto message = the_key + " does not exist";
+        if (const auto warning = warn_of_slash(one.key); !warning.empty())
+            message += "; " + warning;
+        co_return ApiFailure{exit_not_found, std::move(message)};
     }
     const auto& reply = std::get<net::HttpReply>(result);
     auto keys = parse_keys(reply.body);

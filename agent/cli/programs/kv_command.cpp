@@ -78,7 +78,14 @@ std::string name_absent_key(const std::string& key, bool is_prefix) {
 }
 
 void warn_of_kv(const Console& console, const std::string& text) {
-    console.err << "roster kv: warning: " << printable(text) << "\n";
+    if (!text.empty()) console.err << "roster kv: warning: " << printable(text) << "\n";
+}
+
+void warn_of_new_key(const Console& console, const KvOptions& options) {
+    const auto similar = name_similar_key(ApiClient(options.http_addr), options.key, false);
+    warn_of_kv(console,
+               similar.empty() ? warn_of_slash(options.key)
+                               : options.key + " is a new key" + similar);
 }
 
 // A compare-and-set that did not match answers "false".
@@ -211,10 +218,7 @@ int put_key(const Console& console, const KvOptions& given) {
     const ApiClient api(options.http_addr);
     const auto found = read_key(options);
     const auto* key = std::get_if<StoredKey>(&found);
-    if (key != nullptr && key->index == 0) {
-        if (const auto similar = name_similar_key(api, options.key, false); !similar.empty())
-            warn_of_kv(console, options.key + " is a new key" + similar);
-    }
+    if (key != nullptr && key->index == 0) warn_of_new_key(console, options);
     const auto before = key == nullptr ? "" : find_expiry(api, *key);
     if (!options.ttl.empty() || !before.empty()) return put_with_expiry(console, options, before);
     return judge_write(console, options, api.put(with_cas(options), options.value));
@@ -244,6 +248,8 @@ int list_keys(const Console& console, const KvOptions& options) {
     if (failure != nullptr && failure->code == exit_not_found) {
         if (const auto similar = name_similar_key(api, options.key, true); !similar.empty())
             warn_of_kv(console, name_absent_key(options.key, true) + similar);
+        else
+            warn_of_kv(console, warn_of_slash(options.key));
         if (failure->hidden.empty()) return exit_ok;
         return complain(console, "kv", {exit_not_found, "no keys: " + failure->hidden});
     }
@@ -353,6 +359,7 @@ int edit_key(const Console& console, const KvOptions& options) {
     if (const auto* failure = std::get_if<ApiFailure>(&found))
         return complain(console, "kv", *failure);
     const auto& [before, index, session, flags] = std::get<StoredKey>(found);
+    if (index == 0) warn_of_new_key(console, options);
 
     auto name = (std::filesystem::temp_directory_path() / "roster-kv-XXXXXX").native();
     const int descriptor = ::mkstemp(name.data());

@@ -7,6 +7,7 @@
 #include "agent/cli/programs/key_environment.hpp"
 #include "agent/cli/programs/restart_permit.hpp"
 #include "agent/cli/services/service_flags.hpp"
+#include "agent/cli/stored_keys.hpp"
 
 #include <CLI/CLI.hpp>
 #include <memory>
@@ -212,6 +213,8 @@ private:
 };
 
 int run(const Console& console, const RunOptions& options) {
+    if (const auto warning = warn_of_slash(options.key); !warning.empty())
+        console.err << "roster run: warning: " << warning << "\n" << std::flush;
     if (options.service.definition.name.empty())
         return RegisteredRun(console, options, std::nullopt).run();
     auto service = read_service(options.service);

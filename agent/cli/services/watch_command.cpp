@@ -110,6 +110,9 @@ ApiWatch watch_keys(const Console& console, const WatchOptions& options) {
         auto keys = parse_keys(body);
         if (!keys) return std::nullopt;
         const bool is_first = !known;
+        if (const auto warning = warn_of_slash(options.key);
+            is_first && keys->empty() && !warning.empty())
+            console.err << "roster watch: warning: " << warning << "\n" << std::flush;
         const auto changes = compare(known.value_or(StoredKeys{}), *keys);
         known = std::move(*keys);
         if (changes.empty() && !is_first) return std::nullopt;
