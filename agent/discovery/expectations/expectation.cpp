@@ -28,14 +28,16 @@ with_command(Expectation record, std::optional<std::uint16_t> number, const std:
     if (by.empty()) {
         record.commanded = number;
         record.commanded_by.clear();
+        record.is_commanded_by_right = number.has_value();
         if (!number) record.declared.reset();  // The master restores that of a living definition.
         return record;
     }
     // To raise another's number does not make it one's own, or it could be lowered afterwards.
     if (record.commanded && record.commanded_by != by) {
-        if (number < record.commanded) return std::nullopt;
+        const bool has_author = !record.commanded_by.empty() || record.is_commanded_by_right;
+        if (number < record.commanded && has_author) return std::nullopt;
         // Except a 0: with its author's rights, the new number would overrule definitions.
-        if (record.commanded == 0 && number != 0) record.commanded_by = by;
+        if (record.commanded == 0 && number > 0) record.commanded_by = by;
         record.commanded = number;
         return record;
     }
@@ -44,6 +46,28 @@ with_command(Expectation record, std::optional<std::uint16_t> number, const std:
     record.commanded = number;
     record.commanded_by = number ? by : "";
     return record;
+}
+
+std::string explain_kept_number(const Expectation& record,
+                                std::uint16_t number,
+                                std::uint16_t of_others,
+                                std::string_view user,
+                                const std::string& right) {
+    const auto stays = [](std::uint16_t kept, const std::string& why) {
+        return "the expected count stays " + std::to_string(kept) + ", because " + why;
+    };
+    const auto lack = "; to lower somebody else's count, you need " + right;
+    if (record.commanded > number) {
+        const bool is_open = user.empty() || names_user(record.commanded_by, user) ||
+                             (record.is_final() && !record.is_commanded_by_right);
+        return stays(*record.number(),
+                     "'roster expect' has set it: change it with that command" +
+                         (is_open ? "" : lack));
+    }
+    if (user.empty() || record.is_final()) return {};
+    const bool may_lower = record.is_unclaimed() || record.declared_by == user;
+    const auto kept = may_lower ? of_others : std::max(of_others, record.declared.value_or(0));
+    return kept > number ? stays(kept, "somebody else has declared it" + lack) : "";
 }
 
 std::string expectation_path(std::string_view service) {

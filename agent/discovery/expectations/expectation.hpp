@@ -46,7 +46,15 @@ struct Expectation {
     std::string declared_by = {};
     // Somebody other than that user has registered one of its instances, or of its last ones.
     bool is_shared = false;
+    // The empty `commanded_by` or `declared_by` is meant. Release 0.4.0 has recorded no authors, and
+    // its records look like root's of 0.5.0.
+    bool is_commanded_by_right = false;
+    bool is_declared_by_right = false;
 
+    // Whether nobody knows who has declared the number, so that every user's definition may lower it.
+    [[nodiscard]] bool is_unclaimed() const {
+        return declared && declared_by.empty() && !is_declared_by_right;
+    }
     // Whether the number overrules that of the definitions, and those under other spellings.
     [[nodiscard]] bool is_final() const { return commanded && commanded_by.empty(); }
     [[nodiscard]] bool has_zero_of_user() const { return declared == 0 && !declared_by.empty(); }
@@ -95,6 +103,8 @@ constexpr auto fields_of(const Expectation*) {
         Field{&Expectation::commanded_by, {.znode = "commandedBy"}},
         Field{&Expectation::declared_by, {.znode = "declaredBy"}, {.optional = true}},
         Field{&Expectation::is_shared, {.znode = "shared"}, {.optional = true}},
+        Field{&Expectation::is_commanded_by_right, {.znode = "commandedByRight"}},
+        Field{&Expectation::is_declared_by_right, {.znode = "declaredByRight"}},
     };
 }
 
@@ -102,6 +112,15 @@ constexpr auto fields_of(const Expectation*) {
 // Returns nothing if `by` may not do this, because it would end an alarm that others rely on.
 std::optional<Expectation>
 with_command(Expectation record, std::optional<std::uint16_t> number, const std::string& by);
+
+// Returns why a definition's `number` does not lower the one in force; empty if it does, or if the
+// caller's own definitions decide. `user` is as `declared_by`, and `right` names what such a user
+// lacks. `of_others`: the largest number in the definitions of other users.
+std::string explain_kept_number(const Expectation& record,
+                                std::uint16_t number,
+                                std::uint16_t of_others,
+                                std::string_view user,
+                                const std::string& right);
 
 std::string expectation_path(std::string_view service);
 std::string encode(const Expectation& expectation);

@@ -69,6 +69,15 @@ coord::Task<coord::Result<bool>> ExpectationStore::set(std::string service,
     co_return coord::Result<bool>(boost::system::in_place_value, is_allowed);
 }
 
+coord::Task<Expectation> ExpectationStore::read(std::string service) {
+    if (follows_all_ || client_.state() != coord::SessionState::connected) {
+        const auto stored = find(service);
+        co_return stored ? stored->expectation : Expectation();
+    }
+    const auto znode = co_await client_.get_data(expectation_path(service));
+    co_return decode_expectation(znode ? znode->data : "{}").value.value_or(Expectation());
+}
+
 coord::Task<void> ExpectationStore::catch_up() {
     if (!follows_all_) co_return;
     const auto synced = co_await client_.sync(std::string(expectations_root));

@@ -41,6 +41,8 @@ public:
     // Writes what with_command() returns. Returns false if that refuses it.
     coord::Task<coord::Result<bool>>
     set(std::string service, std::optional<std::uint16_t> number, std::string by, coord::Note note);
+    // Asks the core if this agent follows no records. Returns an empty record if that fails.
+    coord::Task<Expectation> read(std::string service);
     // Waits until everything that is committed now has been published, or for a second.
     coord::Task<void> catch_up();
 

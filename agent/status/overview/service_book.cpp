@@ -25,19 +25,22 @@ void forget_definitions(Expectation& record) {
     record.declared_on.clear();
     record.declared_by.clear();
     record.is_shared = false;
+    record.is_declared_by_right = false;
 }
 
 void forget_command(Expectation& record) {
     record.commanded.reset();
     record.commanded_by.clear();
+    record.is_commanded_by_right = false;
 }
 
 // The number stays if the only host that declared it is gone: that is when it is needed. Any
 // definition raises it, but only one with the rights of its author lowers it.
 void note_definitions(Expectation& record, const Instances& all) {
+    const bool is_unclaimed = record.is_unclaimed();
     const auto rights_of = [&](const catalog::InstanceView& instance) {
         const auto user = user_of(instance);
-        return user.empty() ? 2 : static_cast<int>(user == record.declared_by);
+        return user.empty() ? 2 : static_cast<int>(is_unclaimed || user == record.declared_by);
     };
     std::optional<std::uint16_t> largest;
     const catalog::InstanceView* author = nullptr;
@@ -55,6 +58,9 @@ void note_definitions(Expectation& record, const Instances& all) {
     if (author == nullptr) {
         if (may_lower || !record.declared) forget_definitions(record);
     } else if (may_lower || rights_of(*author) > 0 || record.declared.value_or(0) == 0) {
+        // What a user has registered with 0.4.0 looks like root's. A larger number is newer.
+        record.is_declared_by_right = user_of(*author).empty() &&
+                                      (!is_unclaimed || author->record.expect() > record.declared);
         record.declared = largest;
         record.declared_on = author->record.node();
         record.declared_by = user_of(*author);
@@ -202,7 +208,8 @@ std::optional<Expectation> review(Expectation known, const SeenService& seen, st
         return Expectation{.commanded = known.commanded,
                            .since_ms = known.since_ms,
                            .ended_ms = known.ended_ms,
-                           .commanded_by = known.commanded_by};
+                           .commanded_by = known.commanded_by,
+                           .is_commanded_by_right = known.is_commanded_by_right};
     }
     const bool may_return = known.is_established && away <= established_after;
     if (known.is_missed() || known.commanded || !seen.sink.empty() || may_return) return known;

@@ -43,7 +43,7 @@ TEST(Expectation, AUsersNumberDoesNotLowerALaterDefinition) {
 }
 
 TEST(Expectation, ARaisedZeroBelongsToTheUserWhoRaisedIt) {
-    const Expectation zero{.commanded = 0, .declared = 3};
+    const Expectation zero{.commanded = 0, .declared = 3, .is_commanded_by_right = true};
     EXPECT_EQ(with_command(zero, 0, "1000@a"), zero);
     EXPECT_FALSE(with_command(zero, std::nullopt, "1000@a"));
 
@@ -71,6 +71,15 @@ TEST(Expectation, AUserMaySayZeroOnlyForAServiceThatIsWhollyTheirOwn) {
 
     EXPECT_TRUE(names_user("token%20x@b", "token x"));
     EXPECT_FALSE(names_user("@b", ""));
+}
+
+TEST(Expectation, AnyUserMayLowerANumberWithoutAnAuthorUntilRootSetsIt) {
+    const auto old = decode_expectation(R"({"commanded":7})").value.value();
+    EXPECT_EQ(with_command(old, 2, "1000@a").value().number(), 2);
+    EXPECT_EQ(with_command(old, std::nullopt, "1000@a"), Expectation());
+
+    const auto roots = decode_expectation(encode(with_command(old, 7, "").value())).value.value();
+    EXPECT_FALSE(with_command(roots, 2, "1000@a"));
 }
 
 TEST(Expectation, AnyNameIsOnePathComponent) {

@@ -233,6 +233,20 @@ TEST_F(ServiceBook, a_definition_lowers_only_the_number_of_its_own_user) {
     }
 }
 
+TEST_F(ServiceBook, any_user_lowers_a_number_without_an_author_until_root_raises_it) {
+    const expectations::Expectation old{.declared = 3, .declared_on = "a"};
+    record = old;
+    see({{"a", 3}});
+    see({{.host = "a", .expect = 2, .user = "1000"}});
+    see({{.host = "a", .expect = 1, .user = "1001"}});
+    EXPECT_EQ(record->number(), 2);
+
+    record = old;
+    see({{"a", 4}});
+    see({{.host = "a", .expect = 2, .user = "1000"}});
+    EXPECT_EQ(record->number(), 4);
+}
+
 TEST_F(ServiceBook, a_smaller_number_of_root_takes_the_right_to_lower_from_a_user) {
     see({{.host = "a", .expect = 5, .user = "1000"}});
     see({{.host = "a", .expect = 5, .user = "1000"}, {"b", 3}});
