@@ -39,7 +39,7 @@ struct Hooks {
     // For a check that runs a command in a container.
     std::function<std::unique_ptr<checks::Probe>(const CheckDefinition&)> make_container_probe =
         [](const auto&) { return nullptr; };
-    // Each applies a reloaded configuration, and returns a sentence for all in it that cannot work.
+    // Each applies a reloaded configuration, and returns its warnings about it. Empty ones do not count.
     std::vector<std::function<std::vector<std::string>(const config::Config&)>> reloads;
     std::function<void()> on_unit_changed = [] {};
     // What repair has tried in vain for an instance, or with an empty id for the rest of the host.

@@ -1,12 +1,16 @@
 #include "agent/main/agent.hpp"
 
 #include "agent/base/config/coord.hpp"
+#include "agent/base/config/sinks.hpp"
 #include "agent/base/host/program_rights.hpp"
 #include "agent/base/net/interfaces.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
+#include "agent/discovery/sinks/sink_pace.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
 #include "agent/main/dev_greeting.hpp"
 #include "agent/main/options.hpp"
+#include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/pfr/ops.hpp>
@@ -14,6 +18,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <iterator>
 #include <utility>
 
 namespace agent::main {
@@ -62,7 +67,8 @@ void open_http(const Groups& groups) {
                     .last_zxid = [&] { return known.client.last_zxid(); },
                     .following = known.following,
                     .server_requests = known.server_requests,
-                    .of_modules = self.hooks.for_routes},
+                    .of_modules = self.hooks.for_routes,
+                    .expectations = &known.expectations},
          .admin = {.acl = known.acl, .hosts = duties.hosts, .core = self.core.door()},
          .cluster = self.membership.door(),
          .sinks = {.sinks = groups.outputs.sinks,
@@ -145,6 +151,22 @@ std::string list_file_faults(const config::Config& config) {
     return lines;
 }
 
+// Some of them are empty.
+void add_reload_warnings(const config::Config& config,
+                         const registry::Registrar& registrar,
+                         std::vector<std::string>& warnings) {
+    for (const auto& sink : config.sinks) {
+        warnings.push_back(sinks::warn_of_long_wait(sink));
+        warnings.push_back(config::find_other_braces(
+            "\"validate\" of the sink " + sink.name, sink.validate, "{candidate}"));
+    }
+    for (const auto& [id, service] : registrar.services()) {
+        if (service.source != Source::config && service.source != Source::unit) continue;
+        const auto warning = catalog::warn_of_service_meta(service.definition.meta);
+        if (!warning.empty()) warnings.push_back("service \"" + id + "\": " + warning);
+    }
+}
+
 }  // namespace
 
 Agent build_agent(const host::Environment& environment, Process process, config::Config config) {
@@ -207,7 +229,7 @@ void Agent::reload_certificates() const {
     groups_.self.core.reload_tls();
 }
 
-coord::Task<std::string> Agent::reload(config::Config next) {
+coord::Task<http::Reloaded> Agent::reload(config::Config next) {
     const auto& self = groups_.self;
     auto& declared = groups_.own.declared;
     self.config.access_control = next.access_control;
@@ -218,19 +240,22 @@ coord::Task<std::string> Agent::reload(config::Config next) {
     self.process.faces.reload(rights);
     self.core.reload(rights);
     groups_.observation.configure(next.alerts);
-    std::string of_modules;
+    http::Reloaded done;
     for (const auto& apply : self.hooks.reloads)
-        for (const auto& fault : apply(next)) of_modules += cannot_work + fault + "\n";
+        std::ranges::move(apply(next), std::back_inserter(done.warnings));
     declared.configure({next.services, next.node_checks, next.repairs}, next.repair_commands);
     declared.reload();
-    auto failure = co_await take_sinks(next.sinks);
-    failure += co_await declared.apply();
+    done.failure = co_await take_sinks(next.sinks);
+    done.failure += co_await declared.apply();
+    add_reload_warnings(next, groups_.own.registrar, done.warnings);
+    std::erase(done.warnings, "");
+    for (const auto& warning : done.warnings)
+        coord::logger("agent").warn("{}", coord::printable(warning));
     coord::logger("agent").info("services, checks, sinks, rights and log levels reloaded "
                                 "services={}",
                                 next.services.size());
-    const auto faults =
-        co_await coord::on_disk(self.disk, [&next] { return list_file_faults(next); });
-    co_return failure + of_modules + faults;
+    done.failure += co_await coord::on_disk(self.disk, [&next] { return list_file_faults(next); });
+    co_return done;
 }
 
 coord::Task<std::string> Agent::take_sinks(std::vector<config::SinkConfig> next) const {

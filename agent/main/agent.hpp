@@ -16,6 +16,7 @@
 #include "agent/main/process.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fault.hpp"
+#include "http/server/options.hpp"
 
 #include <memory>
 #include <string>
@@ -36,8 +37,8 @@ public:
     void join() const;
 
     void reload_certificates() const;
-    // Applies what can change without a restart. Returns a line for each thing that has failed.
-    coord::Task<std::string> reload(config::Config next);
+    // Applies what can change without a restart. The failure has a line for each thing that has failed.
+    coord::Task<http::Reloaded> reload(config::Config next);
 
     [[nodiscard]] const config::Config& config() const { return groups_.self.config; }
     [[nodiscard]] host::AgentStatus& status() const { return groups_.self.status; }

@@ -79,10 +79,7 @@ void Daemon::add_commands(http::ServerOptions& options) {
             if (end_ == End::exit && !stopping_since_) start_again("the configuration has changed");
         });
     };
-    options.reload = [this]() -> coord::Task<http::Reloaded> {
-        auto failure = co_await reload();
-        co_return http::Reloaded{std::move(failure), config_files_.awaiting_restart()};
-    };
+    options.reload = std::bind_front(&Daemon::reload, this);
 }
 
 Daemon::End Daemon::run() {
@@ -103,34 +100,34 @@ Daemon::End Daemon::run() {
     return end_;
 }
 
-// Returns why it failed, or nothing.
-coord::Task<std::string> Daemon::reload() {
+coord::Task<http::Reloaded> Daemon::reload() {
     auto& status = agent_.status();
     status.reloading();
     // Certificates are reloaded from the known paths, even if the new configuration is refused.
     agent_.reload_certificates();
     auto configured = config_files_.read();
-    std::string failure;
+    http::Reloaded done;
     if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&configured)) {
         for (const auto& error : *errors) {
             coord::logger("agent").error("{}", config::format(error));
-            failure += config::format(error) + "\n";
+            done.failure += config::format(error) + "\n";
         }
         coord::logger("agent").error("configuration not reloaded: the old one stays");
-        status.set_refused(failure.substr(0, failure.find('\n')));
+        status.set_refused(done.failure.substr(0, done.failure.find('\n')));
     } else {
         auto& next = std::get<config::Config>(configured);
         config::complete(next);
         config_files_.keep();
         status.set_refused({});
         coord::set_log_levels(next.log.level, next.log.levels);
-        failure = co_await agent_.reload(std::move(next));
+        done = co_await agent_.reload(std::move(next));
         auto keys = fmt::format("{}", fmt::join(config_files_.awaiting_restart(), ","));
         if (!keys.empty()) coord::logger("agent").warn("changes await a restart keys={}", keys);
         status.set_awaiting_restart(std::move(keys));
     }
     status.reloaded();
-    co_return failure;
+    done.awaiting_restart = config_files_.awaiting_restart();
+    co_return done;
 }
 
 // ---- stopping

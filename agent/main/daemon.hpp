@@ -45,7 +45,7 @@ public:
 private:
     [[nodiscard]] bool is_service() const { return sockets_ && !config_files_.is_dev(); }
     void add_commands(http::ServerOptions& options);
-    coord::Task<std::string> reload();
+    coord::Task<http::Reloaded> reload();
 
     [[nodiscard]] host::Ending ending() const;
     void stop(const std::string& why, host::Ending ending);

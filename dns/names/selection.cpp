@@ -1,5 +1,6 @@
 #include "dns/names/selection.hpp"
 
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "dns/names/answer.hpp"
 #include "dns/wire/name.hpp"
 
@@ -10,39 +11,8 @@ namespace dns {
 
 namespace {
 
-constexpr std::string_view alpn_key = "dns-alpn";
-constexpr std::string_view scheme_key = "dns-scheme";
-
-constexpr std::size_t alpn_bytes_max = 255;
-
-// Converts "h2, h3" to the wire form of RFC 9460 §7.1. Protocol names with a comma are not
-// supported.
-std::optional<std::string> parse_alpn(std::string_view text) {
-    std::string wire;
-    for (;;) {
-        const auto comma = std::min(text.find(','), text.size());
-        auto protocol = text.substr(0, comma);
-        while (protocol.starts_with(' ')) protocol.remove_prefix(1);
-        while (protocol.ends_with(' ')) protocol.remove_suffix(1);
-        if (protocol.empty() || wire.size() + 1 + protocol.size() > alpn_bytes_max) {
-            return std::nullopt;
-        }
-        wire += static_cast<char>(protocol.size());
-        wire += protocol;
-        if (comma == text.size()) return wire;
-        text.remove_prefix(comma + 1);
-    }
-}
-
-// The scheme becomes a label with an underscore. "tcp" is reserved, because named ports use _tcp.
-std::optional<std::string> parse_scheme(std::string_view text) {
-    auto scheme = fold(text);
-    if (!agent::is_dns_label(scheme) || scheme.size() >= label_bytes_max || scheme == "tcp") {
-        return std::nullopt;
-    }
-    if (scheme == "http" || scheme == "ws" || scheme == "wss") scheme = "https";
-    return scheme;
-}
+using agent::catalog::alpn_key;
+using agent::catalog::scheme_key;
 
 template <class T>
 void keep_lowest(std::optional<T>& lowest, const std::optional<T>& other) {
@@ -77,12 +47,12 @@ Candidate::Candidate(const agent::catalog::InstanceView& of)
         return count.has_value();
     });
     read(alpn_key, [this](const auto& text) {
-        const auto alpn = parse_alpn(text);
+        const auto alpn = agent::catalog::parse_alpn(text);
         if (alpn) binding = {.alpn = *alpn};
         return alpn.has_value();
     });
     read(scheme_key, [this](const auto& text) {
-        const auto scheme = parse_scheme(text);
+        const auto scheme = agent::catalog::parse_scheme(text);
         if (scheme && !binding) binding.emplace();
         if (scheme) binding->scheme = *scheme;
         return scheme.has_value();

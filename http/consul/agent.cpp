@@ -1,6 +1,8 @@
 #include "http/consul/agent.hpp"
 
+#include "agent/base/model/field_json.hpp"
 #include "agent/base/model/record_json.hpp"
+#include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/filter.hpp"
 #include "http/consul/selection.hpp"
@@ -12,6 +14,8 @@
 
 #include <boost/asio/steady_timer.hpp>
 #include <boost/json.hpp>
+
+#include <span>
 
 namespace http {
 namespace {
@@ -335,11 +339,14 @@ coord::Task<Response> put_reload(Api& api, const Request& request) {
     Write write = [&stores = api.stores] { return await_registrations(stores); };
     Response response;
     const auto written = co_await carry_out(api, std::move(write), response);
-    auto warning = written.body;
-    if (!keys.empty())
-        warning +=
-            (warning.empty() ? "" : "; ") + ("restart the agent to apply these changes: " + keys);
-    if (!warning.empty()) response.header.emplace_back("X-Roster-Warning", warning);
+    join_warning(response, written.body);
+    if (!keys.empty()) join_warning(response, "restart the agent to apply these changes: " + keys);
+    constexpr std::size_t warnings_max = 5;  // Clients limit the size of a header.
+    constexpr std::size_t warning_bytes_max = 600;
+    const auto told = std::min(done->warnings.size(), warnings_max);
+    for (const auto& text : std::span(done->warnings).first(told))
+        join_warning(response, coord::printable(agent::valid_utf8(text, warning_bytes_max)));
+    if (told < done->warnings.size()) join_warning(response, "the agent's log has more warnings");
     co_return response;
 }
 

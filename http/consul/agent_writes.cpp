@@ -1,8 +1,10 @@
 #include "http/consul/agent_writes.hpp"
 
 #include "agent/base/model/tag_check.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/checks/check_state.hpp"
 #include "agent/discovery/checks/sandboxed_script.hpp"
+#include "agent/discovery/expectations/expectation_store.hpp"
 #include "agent/discovery/following/following.hpp"
 #include "coord/base/log.hpp"
 #include "http/consul/bodies.hpp"
@@ -40,13 +42,25 @@ void warn_of_name(const Api& api, const std::string& service, Response& response
                  : "\" does not fit in DNS, so DNS cannot answer for it"));
 }
 
-void warn_of_times(const agent::CheckDefinition& check, Response& done) {
-    const auto raised = agent::checks::describe_raised_times(check);
-    if (raised.empty()) return;
-    if (done.header.empty())
-        done.header.emplace_back("X-Roster-Warning", raised);
-    else if (auto& said = done.header.back().second; said.find(raised) == std::string::npos)
-        said += "; " + raised;
+// The master decides later, so this tells what it will do. On the agent thread.
+coord::Task<std::string> warn_of_count(Api& api, Who who, agent::ServiceDefinition service) {
+    if (api.stores.expectations == nullptr) co_return std::string();
+    const auto record = co_await api.stores.expectations->read(service.name);
+    const auto id = service.id.empty() ? service.name : service.id;
+    std::uint16_t of_others = 0;
+    for (const auto& view : api.stores.catalog.find_spellings(service.name)) {
+        for (const auto& instance : view->instances) {
+            const auto& other = instance.record;
+            if (other.registered_by() == service.registered_by) continue;
+            if (other.node() == api.options.node && other.id() == id) continue;
+            of_others = std::max(of_others, other.expect().value_or(0));
+        }
+    }
+    const auto right = who->token.empty()
+                           ? "the right 'register " + shown(service.name) + "'"
+                           : "the permission 'service:write' on " + shown(service.name);
+    co_return agent::expectations::explain_kept_number(
+        record, *service.expect, of_others, service.registered_by, right);
 }
 
 // Parses ?enable and ?reason for the two maintenance endpoints. Returns a Response if it refuses.
@@ -178,6 +192,17 @@ coord::Task<Response> report_note(Api& api, const Request& request, agent::Healt
 
 }  // namespace
 
+// Clients read only the first header of a name.
+void join_warning(Response& response, const std::string& text) {
+    if (text.empty()) return;
+    for (auto& [name, said] : response.header) {
+        if (name != "X-Roster-Warning") continue;
+        if (said.find(text) == std::string::npos) said += "; " + text;
+        return;
+    }
+    response.header.emplace_back("X-Roster-Warning", text);
+}
+
 Write if_permitted(Api& api,
                    const Request& request,
                    agent::registry::DrainTarget target,
@@ -239,11 +264,15 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
         service.registered_by = caller.owner().user;
     Response done;
     warn_of_name(api, service.name, done);
-    for (const auto& check : service.checks) warn_of_times(check, done);
+    join_warning(done, agent::catalog::warn_of_service_meta(service.meta));
+    for (const auto& check : service.checks)
+        join_warning(done, agent::checks::describe_raised_times(check));
     agent::registry::DrainTarget target{{}, service.id.empty() ? service.name : service.id};
+    const auto kept_count = std::make_shared<std::string>();  // a warning; set before the response
     Write write = [&api,
                    who = request.principal,
                    service = std::move(service),
+                   kept_count,
                    replace]() mutable -> coord::Task<agent::registry::Verdict> {
         if (auto refused = refuse_name(api, *who, service.name)) co_return refused;
         // Check ids are unique on the host: a known check moves to this service.
@@ -252,11 +281,16 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
             if (auto refused = refuse_check(api, *who, check.id)) co_return refused;
         }
         auto owner = who->owner();
-        co_return co_await api.stores.registrar.register_service(
-            std::move(service), agent::Source::api, replace, std::move(owner));
+        auto verdict = co_await api.stores.registrar.register_service(
+            service, agent::Source::api, replace, std::move(owner));
+        if (!verdict && service.expect)
+            *kept_count = co_await warn_of_count(api, who, std::move(service));
+        co_return verdict;
     };
     write = if_permitted(api, request, std::move(target), std::move(write));
-    co_return co_await carry_out(api, std::move(write), std::move(done));
+    auto response = co_await carry_out(api, std::move(write), std::move(done));
+    if (response.status == 200) join_warning(response, *kept_count);
+    co_return response;
 }
 
 coord::Task<Response> put_service_deregister(Api& api, const Request& request) {
@@ -319,7 +353,7 @@ coord::Task<Response> put_check_register(Api& api, const Request& request) {
     auto fault = find_script_fault(api, check);
     if (!fault.empty()) co_return plain(400, std::move(fault));
     Response done;
-    warn_of_times(check, done);
+    join_warning(done, agent::checks::describe_raised_times(check));
     Write write = [&api,
                    deed = Deed{request.principal, name_deed(request)},
                    check]() -> coord::Task<agent::registry::Verdict> {

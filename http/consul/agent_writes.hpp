@@ -24,6 +24,9 @@ Write if_permitted(Api& api,
 // Runs `write` on the agent thread and waits for the catalog. Returns `done`, or the error.
 coord::Task<Response> carry_out(Api& api, Write write, Response done);
 
+// Adds the text to X-Roster-Warning, unless it is empty or there already.
+void join_warning(Response& response, const std::string& text);
+
 coord::Task<Response> put_service_register(Api& api, const Request& request);
 coord::Task<Response> put_service_deregister(Api& api, const Request& request);
 coord::Task<Response> put_service_maintenance(Api& api, const Request& request);

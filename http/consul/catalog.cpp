@@ -5,6 +5,7 @@
 #include "agent/base/model/external_check.hpp"
 #include "agent/consul/query_failover.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/consul/bodies.hpp"
@@ -237,6 +238,9 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
                 "X-Roster-Warning",
                 "the node's check was ignored: the node's agent manages its checks");
     }
+    join_warning(done, agent::catalog::warn_of_node_meta(registration.node.meta));
+    if (registration.service)
+        join_warning(done, agent::catalog::warn_of_service_meta(registration.service->meta));
     registration.node.datacenter = api.options.datacenter;
     auto instance = instance_of(api, registration);
     const auto node = entry_to_write(api, registration);

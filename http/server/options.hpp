@@ -53,6 +53,7 @@ struct CoordStatus {
 struct Reloaded {
     std::string failure = {};                        // empty: none
     std::vector<std::string> awaiting_restart = {};  // changed keys that need a restart
+    std::vector<std::string> warnings = {};          // about what is applied, but may not be meant
 };
 
 struct ServerOptions {

@@ -17,6 +17,9 @@ class Catalog;
 namespace agent::consul {
 class ConsulStore;
 }
+namespace agent::expectations {
+class ExpectationStore;
+}
 namespace agent::following {
 class Following;
 class ServerRequests;
@@ -50,6 +53,7 @@ struct Stores {
     agent::following::Following* following;  // null: the catalog has everything
     agent::following::ServerRequests& server_requests;
     const agent::ByType& of_modules;  // what their routes need; constant while HTTP is served
+    agent::expectations::ExpectationStore* expectations = nullptr;  // null: no warnings about them
 };
 
 }  // namespace http

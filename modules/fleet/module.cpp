@@ -40,7 +40,7 @@ constexpr cli::ModuleCommand command_rows[] = {
 
 void validate(const config::Config& config, const cli::Validation& validation) {
     for (const auto& command : config.modules.get<jobs::AllowedCommands>()) {
-        validation.report(find_undeclared_param(command), {});
+        validation.warn(find_undeclared_param(command));
         validation.warn(host::find_command_fault("[[command]] " + command.name, command.run));
         const auto& user = command.user;
         // NOLINTNEXTLINE(concurrency-mt-unsafe): a command has one thread

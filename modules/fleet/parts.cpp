@@ -1,6 +1,7 @@
 // Tested by: tests/system/jobs_test.py
 #include "modules/fleet/parts.hpp"
 
+#include "agent/base/config/sinks.hpp"
 #include "agent/base/host/root_helper.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/discovery/catalog/abroad.hpp"
@@ -72,11 +73,12 @@ struct Tools {
         engine.offer(jobs::command_kind, commands.offers());
         keeper.configure(next.modules.get<files::TakenSets>());
         repairer.configure(next.modules.get<repair::RepairConfig>());
-        std::vector<std::string> faults;
-        for (const auto& command : allowed)
-            if (auto fault = find_undeclared_param(command); !fault.empty())
-                faults.push_back(std::move(fault));
-        return faults;
+        std::vector<std::string> warnings;
+        for (const auto& command : allowed) warnings.push_back(find_undeclared_param(command));
+        for (const auto& set : next.modules.get<files::TakenSets>())
+            warnings.push_back(
+                config::find_other_braces("\"check\" of the set " + set.set, set.check, "{dir}"));
+        return warnings;
     }
 
     [[nodiscard]] std::string find_failed_repair(const std::string& id) const {

@@ -215,17 +215,18 @@ class Configured(unittest.TestCase):
         for path in ("/Data/roster/join-token", "/roster-cluster-token-file", "/Volumes/Secrets/token"):
             self.assertEqual(self.validate(f'data_dir = "data"\ncluster.token_file = "{path}"').returncode, 0, path)
 
-    def test_an_undeclared_parameter_fails_validate_and_reload_but_not_the_start(self):
+    def test_an_undeclared_parameter_gets_a_warning(self):
         command = '[[command]]\nname = "a"\nrun = {}\n'
         for run in ('["/bin/sh", "-c", "echo ${HOME} {} {a,b} x{2} | awk \'{print}\'"]', '["/usr/bin/env", "awk", "{print}"]',
                     '["/bin/echo", "%{http_code}", "{{end}}"]', '["/usr/bin/git", "diff", "HEAD^{commit}", "@{upstream}"]',
                     '["/bin/sed", "/a/{p}"]', '["/bin/sh", "-c", "perl -e \'print $ENV{HOME}\'"]', r"['/bin/grep', '-P', '\p{L}']"):
-            self.assertEqual(self.validate(command.format(run)).returncode, 0, run)
+            done = self.validate(command.format(run))
+            self.assertEqual((done.returncode, "params" in done.stderr), (0, False), run)
         wrong = command.format('["/bin/echo", "web@{instance}.service"]')
 
-        self.assertEqual(self.validate(wrong).returncode, 1)
+        self.assertRegex(self.validate(wrong).stderr, "warning.*{instance}")
         self.config.write_text(self.config.read_text() + wrong)
-        self.assertIn(b"{instance}", self.start().request("PUT", "/v1/agent/reload").body)
+        self.assertIn("{instance}", self.start().put("/v1/agent/reload").headers["X-Roster-Warning"])
 
     def test_validate_warns_of_programs_that_are_missing(self):
         check = '[[service]]\nname = "a"\ncheck = [{ args = ["/none"], interval = "1s" }]'

@@ -16,6 +16,8 @@ import sys
 import threading
 import unittest
 
+from kazoo.client import KazooClient
+
 import cases
 import needs
 import private_host
@@ -224,6 +226,66 @@ class Strangers(unittest.TestCase):
             wait_until("the user's own number counts", lambda number=number: has("mine", number))
 
         self.assertTrue(has("roots", 2))
+
+    def as_user(self, agent, user, *words):
+        return subprocess.run([*agent.prefix, "setpriv", f"--reuid={user}", BINARY, words[0], f"--http-addr={agent.http_port}", *words[1:]],
+                              capture_output=True, text=True, timeout=60)
+
+    def await_count(self, agent, name, count):
+        wait_until(f"{name} is expected with {count}",
+                   lambda: [one["Expected"] for one in agent.get("/v1/roster/expected").json() if one["Service"] == name] == [count])
+
+    def test_a_user_is_told_which_right_a_lower_count_in_a_definition_needs(self):
+        agent = self.agent('access_control = "on"')
+
+        def register(user, name, count):
+            done = self.as_user(agent, user, "register", "--name", name, "--id", f"{name}-{user}", "--expect", str(count))
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return done.stderr
+
+        for name, author in (("roots", 0), ("others", NOBODY - 1)):
+            self.assertEqual(register(author, name, 3), "")
+            self.await_count(agent, name, 3)
+            self.assertRegex(register(NOBODY, name, 2), f"warning: .*stays 3.*'register {name}'")
+            agent.put(f"/v1/agent/service/deregister/{name}-{NOBODY}")
+            agent.put(f"/v1/agent/service/deregister/{name}-{author}")
+
+            self.assertRegex(register(NOBODY, name, 1), f"warning: .*stays 3.*'register {name}'")
+            ran = self.as_user(agent, NOBODY, "run", "--name", name, "--expect", "1", "--", "true")
+            self.assertIn(f"'register {name}'", ran.stderr)
+            self.assertEqual(register(NOBODY, name, 3), "")
+            self.await_count(agent, name, 3)
+        for count in (3, 2):
+            self.assertEqual(register(NOBODY, "mine", count), "")
+            self.await_count(agent, "mine", count)
+        agent.put("/v1/roster/expected/mine?count=5")
+        self.assertRegex(register(NOBODY, "mine", 1), "warning: .*stays 5.*'roster expect'.*'register mine'")
+
+    @absent_if_asked
+    def test_a_user_can_lower_a_count_of_the_fourth_release(self):
+        """That release recorded no authors, neither of counts nor of instances."""
+        agent = self.agent('access_control = "warn"')
+        self.as_user(agent, NOBODY, "register", "--name", "web", "--expect", "3")
+        self.await_count(agent, "web", 3)
+        core = KazooClient(agent.coord)
+        core.start(20)
+        core.set("/roster/expected/web", json.dumps({"declared": 3, "declaredOn": agent.node}).encode())
+        core.create("/roster/expected/db", b'{"commanded": 7}')
+        wait_until("the master has reviewed the record", lambda: b"since" in core.get("/roster/expected/web")[0])
+        core.stop()
+        core.close()
+        agent.config.write_text(agent.config.read_text().replace('"warn"', '"on"'))
+        agent.put("/v1/agent/reload")
+
+        done = self.as_user(agent, NOBODY, "register", "--name", "web", "--expect", "2")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.await_count(agent, "web", 2)
+        self.assertIn("'register web'", self.as_user(agent, NOBODY - 1, "register", "--name", "web", "--id", "b", "--expect", "1").stderr)
+
+        self.assertEqual(self.as_user(agent, NOBODY, "expect", "db", "5").returncode, 0)
+        self.await_count(agent, "db", 5)
+        agent.put("/v1/roster/expected/db?count=5")
+        self.assertEqual(self.as_user(agent, NOBODY, "expect", "db", "4").returncode, 1)
 
     def test_root_with_a_token_file_has_only_the_rights_of_the_token(self):
         agent = self.agent('access_control = "on"')

@@ -10,6 +10,7 @@
 #include "agent/cli/commands.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "agent/cluster/authority/shared_secret.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/sinks/sink_pace.hpp"
 #include "agent/discovery/sinks/template_sink.hpp"
 
@@ -70,6 +71,11 @@ check_templates(const Console& console, const std::string& file, const config::C
     return errors;
 }
 
+std::string warn_of_meta(const ServiceDefinition& service) {
+    const auto warning = catalog::warn_of_service_meta(service.meta);
+    return warning.empty() ? "" : "service \"" + service.id + "\": " + warning;
+}
+
 // Finds what the agent starts with, but what cannot work.
 class UseValidation {
 public:
@@ -84,6 +90,7 @@ public:
                                     std::bind_front(&UseValidation::warn, this)};
         for (const auto validate : extensions_.validations) validate(config, validation);
         check_places(config);
+        for (const auto& service : config.services) warn(warn_of_meta(service));
         return errors_;
     }
 
@@ -255,7 +262,11 @@ public:
             config_ == nullptr ? nullptr : &config_->repair_commands);
         for (const auto& warning : warnings)
             warn(file + ":" + std::to_string(warning.line), warning.message);
-        if (const auto* declared = std::get_if<config::ServicesFile>(&read)) note(file, *declared);
+        if (const auto* declared = std::get_if<config::ServicesFile>(&read)) {
+            note(file, *declared);
+            for (const auto& service : declared->services)
+                if (const auto text = warn_of_meta(service); !text.empty()) warn(file, text);
+        }
         return print(console_, file, read);
     }
 

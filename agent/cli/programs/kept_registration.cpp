@@ -81,7 +81,12 @@ void KeptRegistration::keys_changed(const std::vector<std::string>& keys) {
 }
 
 coord::Task<KeptEntry::Failure> KeptRegistration::create() {
-    auto failure = failure_in(co_await put(replacing_path, encode_registration(service_)));
+    const auto result = co_await put(replacing_path, encode_registration(service_));
+    if (const auto* reply = std::get_if<net::HttpReply>(&result)) {
+        const auto before = std::exchange(warning_, std::string(reply->find("X-Roster-Warning")));
+        if (!warning_.empty() && warning_ != before) say("warning: " + warning_);
+    }
+    auto failure = failure_in(result);
     const bool is_refused = failure && failure->status >= 400 && failure->status <= 499;
     is_there_ = is_there_ || !is_refused;
     if (!failure && service_.checks.back().initial_status)

@@ -44,6 +44,7 @@ private:
     coord::Task<bool> leave_failed(std::string why);
 
     ServiceDefinition service_;
+    std::string warning_;       // of the agent, about the last registration
     int code_ = 0;              // of the program
     std::string changed_keys_;  // "the key app/color"
     Clock::time_point blames_keys_until_;

@@ -9,6 +9,7 @@
 #include "agent/cli/services/unit_drop_in.hpp"
 #include "agent/cli/services/unused_ports.hpp"
 #include "agent/cli/standard_input.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/json.hpp>
@@ -194,6 +195,8 @@ int register_unit(const Console& console, const RegisterOptions& options) {
         return complain(console, "register", *failure);
     auto& definition = std::get<ServiceDefinition>(service);
     definition.unit = options.unit;
+    if (const auto warning = catalog::warn_of_service_meta(definition.meta); !warning.empty())
+        console.err << "roster register: warning: " << warning << "\n";
     return write_drop_in(console, ApiClient(options.http_addr), std::move(definition));
 }
 

@@ -1,6 +1,7 @@
 #include "agent/status/overview/picture.hpp"
 
 #include "agent/base/model/shell_word.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/checks/role_watch.hpp"
 #include "agent/discovery/failover/exclusive.hpp"
 #include "agent/discovery/gate/waiters.hpp"
@@ -176,7 +177,10 @@ void Picture::note_departures(const catalog::ServiceView& before,
 void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
     const auto& name = change.either().name;
     const auto after = narrow(change.after, catalog::Scope::home);
-    if (after == narrow(change.before, catalog::Scope::home)) return;
+    const auto former = narrow(change.before, catalog::Scope::home);
+    if (after == former) return;
+    for (const auto& [was, is] : catalog::changed_instances(former.get(), after.get()))
+        if (is != nullptr && !catalog::warn_of_service_meta(*is).empty()) misset_.insert(name);
     auto& service = services_[name];
     auto& spellings = service.spellings;
     std::erase_if(spellings, [&](const auto& view) { return view->name == name; });
@@ -197,6 +201,7 @@ void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
     services_.erase(name);
     noted_.erase(name);
     nameless_.erase(name);
+    misset_.erase(name);
     changed_.erase(name);
 }
 
@@ -493,6 +498,29 @@ void Picture::add_nameless(const Reader& reader, Overview& to) const {
     }
 }
 
+// A service has one line, however many of its instances have such a value.
+void Picture::add_ignored_settings(const Reader& reader, Overview& to) {
+    for (const auto& name : std::exchange(misset_, {})) {
+        const auto& service = services_.at(name);
+        for (const auto& instance : service.view->instances) {
+            auto why = catalog::warn_of_service_meta(instance);
+            if (why.empty()) continue;
+            misset_.insert(name);
+            if (!sees(reader.sees_service, name)) break;
+            auto& line = to.notices.emplace_back(service_line(service.view->name, ServiceSum()));
+            line.level = Level::trouble;
+            line.serving = service.sum.serving;
+            line.all = service.sum.all;
+            line.instance = instance.record.id();
+            line.host = instance.record.node();
+            if (!sees(reader.sees_host, line.host)) line.host.clear();
+            line.why = std::move(why);
+            line.problem = "metadata_ignored";
+            break;
+        }
+    }
+}
+
 void Picture::add_core(const Reader& reader, Overview& to) const {
     to.core.is_reachable = is_connected_;
     to.core.has_revoked = !is_connected_ && !own_.revocation().empty();
@@ -612,6 +640,7 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     add_own_host(reader, overview);
     add_unreached(reader, overview);
     add_nameless(reader, overview);
+    add_ignored_settings(reader, overview);
     add_core(reader, overview);
     move_planned(reader, overview);
     add_drains(reader, overview);

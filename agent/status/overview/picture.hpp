@@ -129,6 +129,7 @@ private:
                       const Problems& problems,
                       Overview& to) const;
     void add_nameless(const Reader& reader, Overview& to) const;
+    void add_ignored_settings(const Reader& reader, Overview& to);
     void add_own_host(const Reader& reader, Overview& to) const;
     void add_core(const Reader& reader, Overview& to) const;
     void add_sites(const Reader& reader, std::size_t lines_max, Overview& to) const;
@@ -156,6 +157,7 @@ private:
     UnreachedInstances unreached_;
     SiteLines sites_;
     std::set<std::string, catalog::FoldedOrder> nameless_;  // services that DNS cannot answer for
+    std::set<std::string, catalog::FoldedOrder> misset_;  // those that may have an ignored setting
     bulletins::Bulletins bulletins_;
     OwnState own_;
     bool is_connected_ = false;

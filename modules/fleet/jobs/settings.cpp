@@ -142,8 +142,9 @@ std::string find_undeclared_param(const CommandConfig& command) {
                 command.params.contains(name))
                 continue;
             return "the command \"" + command.name + "\" has {" + name +
-                   "} in \"run\", but not in \"params\": add params = { " + name +
-                   " = \"PATTERN\" }, or move braces that are meant literally into a script";
+                   "} in \"run\", but not in \"params\", so the program gets it as it is; if it is "
+                   "a parameter, add params = { " +
+                   name + " = \"PATTERN\" }";
         }
     }
     return {};

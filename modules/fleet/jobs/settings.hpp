@@ -34,8 +34,8 @@ using AllowedCommands = std::vector<CommandConfig>;
 
 void read_settings(config::TableReader& top, config::Config& config);
 
-// Returns a sentence about a {name} in `run` that is no parameter; empty if there is none. The
-// agent still starts with such a command.
+// Returns a warning about a {name} in `run` that is no parameter; empty if there is none. The
+// program gets such braces as they are.
 std::string find_undeclared_param(const CommandConfig& command);
 
 // Returns the pattern that matches only a whole text. `pattern` must be valid by itself.

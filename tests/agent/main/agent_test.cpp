@@ -171,8 +171,8 @@ TEST_F(WholeAgents, a_reload_registers_what_is_new) {
 
     finish(one, [&]() -> coord::Task<void> {
         auto next = configure(one, web);
-        const auto failure = co_await one.agent->reload(std::move(next));
-        EXPECT_EQ(failure, "");
+        const auto done = co_await one.agent->reload(std::move(next));
+        EXPECT_EQ(done.failure, "");
     });
 
     EXPECT_TRUE(run_until([&] { return two.count_serving("web") == 1; }));

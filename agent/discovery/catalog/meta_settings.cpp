@@ -1,0 +1,109 @@
+// Tested by: tests/system/warnings_test.py
+#include "agent/discovery/catalog/meta_settings.hpp"
+
+#include "agent/base/model/external_check.hpp"
+#include "agent/discovery/catalog/selection.hpp"
+
+#include <algorithm>
+#include <array>
+#include <span>
+
+namespace agent::catalog {
+namespace {
+
+constexpr std::size_t alpn_bytes_max = 255;
+constexpr std::size_t scheme_bytes_max = 62;  // a label, less the underscore
+constexpr std::string_view listener_key = "check-listener";
+
+struct MetaSetting {
+    std::string_view key;
+    bool (*takes)(std::string_view key, const std::string& value);
+    const char* values;
+};
+
+template <auto Parse>
+bool is_parsed(std::string_view, const std::string& value) {
+    return Parse(value).has_value();
+}
+
+bool is_read_for_choice(std::string_view key, const std::string& value) {
+    Choice choice;
+    return read_settings({{std::string(key), value}}, choice) == 0;
+}
+
+bool is_true_or_false(std::string_view, const std::string& value) {
+    return value == "true" || value == "false";
+}
+
+constexpr auto settings_of_service = std::to_array<MetaSetting>({
+    {priority_key, is_read_for_choice, "a whole number from 0 to 32767"},
+    {none_healthy_key, is_read_for_choice, R"("all" or "none")"},
+    {floor_key, is_parsed<parse_floor>, R"(a whole percentage from 0 to 100, such as "60")"},
+    {ttl_key, is_parsed<parse_ttl>, R"(a duration of at most 168h, such as "30s")"},
+    {addresses_key, is_parsed<parse_addresses>, "a whole number from 0 to 1000"},
+    {alpn_key, is_parsed<parse_alpn>, R"(protocols in at most 254 bytes, such as "h2,h3")"},
+    {scheme_key, is_parsed<parse_scheme>, R"(a scheme other than "tcp", such as "https")"},
+    {listener_key, is_true_or_false, R"("true" or "false")"},
+});
+
+constexpr auto settings_of_node = std::to_array<MetaSetting>({
+    {asks_for_checks_key, is_true_or_false, R"("true" or "false")"},
+    {"external-probe", is_true_or_false, R"("true" or "false")"},
+});
+
+std::string name_ignored(std::span<const MetaSetting> settings,
+                         const std::map<std::string, std::string>& meta) {
+    std::string line;
+    for (const auto& [key, takes, values] : settings) {
+        const auto found = meta.find(std::string(key));
+        if (found == meta.end() || takes(key, found->second)) continue;
+        if (!line.empty()) line += "; ";
+        line += "the metadata " + found->first + " is ignored: it must be " + values;
+    }
+    return line;
+}
+
+}  // namespace
+
+std::optional<std::string> parse_alpn(std::string_view text) {
+    std::string wire;
+    for (;;) {
+        const auto comma = std::min(text.find(','), text.size());
+        auto protocol = text.substr(0, comma);
+        while (protocol.starts_with(' ')) protocol.remove_prefix(1);
+        while (protocol.ends_with(' ')) protocol.remove_suffix(1);
+        if (protocol.empty() || wire.size() + 1 + protocol.size() > alpn_bytes_max) {
+            return std::nullopt;
+        }
+        wire += static_cast<char>(protocol.size());
+        wire += protocol;
+        if (comma == text.size()) return wire;
+        text.remove_prefix(comma + 1);
+    }
+}
+
+std::optional<std::string> parse_scheme(std::string_view text) {
+    auto scheme = fold_case(text);
+    if (!is_dns_label(scheme) || scheme.size() > scheme_bytes_max || scheme == "tcp") {
+        return std::nullopt;
+    }
+    if (scheme == "http" || scheme == "ws" || scheme == "wss") scheme = "https";
+    return scheme;
+}
+
+std::string warn_of_service_meta(const std::map<std::string, std::string>& meta) {
+    return name_ignored(settings_of_service, meta);
+}
+
+// The metadata is expensive to read.
+std::string warn_of_service_meta(const InstanceView& instance) {
+    const bool has_any = may_have_settings(instance) ||
+                         instance.record.octets().find(listener_key) != std::string_view::npos;
+    return has_any ? warn_of_service_meta(instance.record.meta()) : "";
+}
+
+std::string warn_of_node_meta(const std::map<std::string, std::string>& meta) {
+    return name_ignored(settings_of_node, meta);
+}
+
+}  // namespace agent::catalog
