@@ -1,5 +1,7 @@
 #include "dns/names/target.hpp"
 
+#include "agent/base/model/tagged_address.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -82,8 +84,9 @@ bool has_name_in_domain(const Grammar& grammar, const agent::catalog::InstanceVi
     const auto is_in = [&](std::string_view address) { return is_in_domain(grammar, address); };
     return is_in(instance.address()) ||
            std::ranges::any_of(agent::catalog::lan_addresses(instance), is_in) ||
-           std::ranges::any_of(instance.record.tagged_addresses(),
-                               [&](const auto& tagged) { return is_in(tagged.second.address); });
+           std::ranges::any_of(instance.record.tagged_addresses(), [&](const auto& tagged) {
+               return is_in(agent::read_tagged_host(tagged.second.address).host);
+           });
 }
 
 std::optional<agent::catalog::InstanceView>
@@ -94,8 +97,9 @@ without_name_in_domain(const Grammar& grammar, const agent::catalog::InstanceVie
     if (name.starts_with(fold(record.node) + ".node.") ||
         name.starts_with(fold(service.name) + ".service."))
         service.address.clear();
-    std::erase_if(service.tagged_addresses,
-                  [&](const auto& tagged) { return is_in_domain(grammar, tagged.second.address); });
+    std::erase_if(service.tagged_addresses, [&](const auto& tagged) {
+        return is_in_domain(grammar, agent::read_tagged_host(tagged.second.address).host);
+    });
     auto copy = instance;
     copy.record = agent::PackedRecord(record);
     return has_name_in_domain(grammar, copy) ? std::nullopt : std::optional(std::move(copy));

@@ -1,6 +1,7 @@
 #include "agent/base/model/addresses.hpp"
 
 #include "agent/base/model/secret_text.hpp"
+#include "agent/base/model/tagged_address.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/written_host.hpp"
 
@@ -32,6 +33,7 @@ std::string find_fault(const std::string& noun, const std::string& address) {
 }
 
 std::string find_tagged_fault(const std::string& tag, const std::string& address) {
+    if (!is_network_tag(tag)) return {};
     const auto noun = "address \"" + tag + "\"";
     auto fault = find_fault(noun, address);
     if (!fault.empty() || address.empty() || (tag != "lan_ipv4" && tag != "lan_ipv6")) return fault;
@@ -39,6 +41,26 @@ std::string find_tagged_fault(const std::string& tag, const std::string& address
     // Earlier releases took host names here. DNS leaves them out.
     if (!net::is_ip_address(address) || is_v6 == (tag == "lan_ipv6")) return {};
     return "Invalid " + noun + ": \"" + address + "\" is not an IPv" + tag.back() + " address";
+}
+
+// In "HOST:PORT" or in a URL, whose host begins at `begin`.
+void replace_host(std::string& target,
+                  std::size_t begin,
+                  const std::string& from,
+                  const std::string& to) {
+    const auto as_host = [](const std::string& address) {
+        return address.find(':') == std::string::npos ? address : "[" + address + "]";
+    };
+    const auto host = as_host(from);
+    const auto end = begin + host.size();
+    if (target.compare(begin, host.size(), host) != 0) return;
+    if (end == target.size() || target.find_first_of(":/?", end) == end)
+        target.replace(begin, host.size(), as_host(to));
+}
+
+void replace_in_url(std::string& url, const std::string& from, const std::string& to) {
+    if (const auto scheme = url.find("://"); scheme != std::string::npos)
+        replace_host(url, scheme + 3, from, to);
 }
 
 }  // namespace
@@ -58,25 +80,16 @@ void mend_addresses(NodeRecord& node) {
 
 void replace_address(ServiceDefinition& service, const std::string& from, const std::string& to) {
     if (service.address == from) service.address = to;
-    for (auto& [tag, tagged] : service.tagged_addresses)
+    for (auto& [tag, tagged] : service.tagged_addresses) {
         if (tagged.address == from) tagged.address = to;
+        replace_in_url(tagged.address, from, to);
+    }
 }
 
 void replace_address(CheckDefinition& check, const std::string& from, const std::string& to) {
-    const auto as_host = [](const std::string& address) {
-        return address.find(':') == std::string::npos ? address : "[" + address + "]";
-    };
-    const auto host = as_host(from);
-    const auto replace_at = [&](std::string& target, std::size_t begin) {
-        const auto end = begin + host.size();
-        if (target.compare(begin, host.size(), host) != 0) return;
-        if (end == target.size() || target.find_first_of(":/?", end) == end)
-            target.replace(begin, host.size(), as_host(to));
-    };
     for (auto* target : {&check.tcp, &check.udp, &check.grpc, &check.h2ping})
-        replace_at(*target, 0);
-    if (const auto scheme = check.http.find("://"); scheme != std::string::npos)
-        replace_at(check.http, scheme + 3);
+        replace_host(*target, 0, from, to);
+    replace_in_url(check.http, from, to);
 }
 
 bool lacks_default_port(const ServiceDefinition& service) {

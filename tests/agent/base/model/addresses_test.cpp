@@ -80,6 +80,17 @@ TEST(Addresses, of_checks_are_replaced_only_where_they_are_the_host) {
     EXPECT_EQ(moved("http://"), "http://");
 }
 
+TEST(Addresses, in_a_tagged_url_follow_their_host) {
+    ServiceDefinition service;
+    service.tagged_addresses = {{"grpc", {"grpc://10.0.0.5:9000", 9000}}};
+    mend_addresses(service);
+    EXPECT_EQ(find_address_fault(service), "");
+
+    replace_address(service, "10.0.0.5", "10.0.0.6");
+
+    EXPECT_EQ(service.tagged_addresses.at("grpc").address, "grpc://10.0.0.6:9000");
+}
+
 TEST(Addresses, of_a_node_have_no_port) {
     NodeRecord node;
     node.address = "[fd00::1] ";
