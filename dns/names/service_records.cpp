@@ -3,6 +3,7 @@
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/named_ports.hpp"
 #include "dns/names/tag_sets.hpp"
 
 #include <algorithm>
@@ -19,17 +20,12 @@ constexpr std::string_view subtypes_label = "\4_sub";
 // clients further queries.
 constexpr std::size_t described_max = 16;
 
-// Tagged addresses with a port are named ports, except Consul's own tags.
-bool is_port_name(std::string_view tag, const agent::TaggedAddress& address) {
-    return address.port != 0 && tag != "lan" && tag != "wan" && agent::is_dns_label(tag);
-}
-
 // Returns the address and port that an instance has under this lower-case name.
 agent::TaggedAddress endpoint(const agent::catalog::InstanceView& instance, std::string_view port) {
-    for (auto [tag, tagged] : instance.record.tagged_addresses()) {
-        if (fold(tag) != port || !is_port_name(tag, tagged)) continue;
-        if (tagged.address.empty()) tagged.address = instance.address();
-        return tagged;
+    for (const auto& named : agent::catalog::named_ports(instance)) {
+        if (fold(named.name) != port) continue;
+        return {named.address.empty() ? std::string(instance.address()) : named.address,
+                named.port};
     }
     return {};
 }
@@ -345,9 +341,9 @@ const ServiceRecords::Ports& ServiceRecords::ports() {
 void ServiceRecords::add_named_ports(Ports& ports) {
     std::map<std::string, Candidates> by_port;
     for (const auto* candidate : all_) {
-        for (const auto& [port, address] : candidate->choice.instance->record.tagged_addresses()) {
-            if (!is_port_name(port, address)) continue;
-            auto& having = by_port[fold(port)];
+        for (const auto& named : agent::catalog::named_ports(*candidate->choice.instance)) {
+            if (named.name.empty()) continue;
+            auto& having = by_port[fold(named.name)];
             if (having.empty() || having.back() != candidate) having.push_back(candidate);
         }
     }

@@ -297,6 +297,23 @@ class WithOtherFeatures(Case):
         agent.put("/v1/agent/service/deregister/web-9000")
         wait_until("the port is like any other", lambda: ports(9001) == ports(65535) == {9100})
 
+    def test_a_tagged_address_with_a_port_is_a_named_port(self):
+        def peers(asked):
+            with socket.socket(type=socket.SOCK_DGRAM) as udp:
+                return {udp.connect_ex((WEB, asked)) or udp.getpeername() for _ in range(100)}
+
+        agent = self.start()
+        register(agent, 9000)
+        leads_to({9000})
+        register(agent, 9000, TaggedAddresses={
+            "admin": {"Port": 9001}, "other": {"Address": "127.0.0.5", "Port": 9002}, "named": {"Address": "db.example", "Port": 9003},
+            "wan": {"Address": "127.0.0.6", "Port": 9004}, "virtual": {"Address": "240.0.0.1", "Port": 9005}})
+        wait_until("the port is named", lambda: peers(9001) == {(HERE, 9001)})
+        self.assertEqual([peers(port) for port in range(9002, 9006)], [{("127.0.0.5", 9002)}, {REFUSED}, {(HERE, 9000)}, {(HERE, 9000)}])
+
+        register(agent, 9000, TaggedAddresses={"grpc": {"Address": f"grpc://{HERE}:9006", "Port": 9006}})
+        wait_until("only the new port is named", lambda: [peers(9001), peers(9006)] == [{(HERE, 9000)}, {(HERE, 9006)}])
+
     def test_a_connected_udp_socket_hears_its_virtual_address_and_follows_the_instances(self):
         def ask(client, server, to):
             client.sendto(b"?", to)

@@ -2,17 +2,18 @@
 #include "agent/discovery/connections/endpoints.hpp"
 
 #include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/named_ports.hpp"
 
 #include <algorithm>
-#include <iterator>
 
 namespace agent::connections {
+namespace {
 
-std::vector<host::Endpoint> endpoints_at(const catalog::InstanceView& instance,
+std::vector<host::Endpoint> as_endpoints(const catalog::LanAddresses& addresses,
                                          std::uint16_t port) {
     namespace ip = boost::asio::ip;
     std::vector<host::Endpoint> endpoints;
-    for (const auto& text : catalog::lan_addresses(instance)) {
+    for (const auto& text : addresses) {
         boost::system::error_code error;
         auto address = ip::make_address(text, error);
         if (error || port == 0) continue;
@@ -23,12 +24,21 @@ std::vector<host::Endpoint> endpoints_at(const catalog::InstanceView& instance,
     return endpoints;
 }
 
+}  // namespace
+
+std::vector<host::Endpoint> endpoints_at(const catalog::InstanceView& instance,
+                                         std::uint16_t port) {
+    return as_endpoints(catalog::lan_addresses(instance), port);
+}
+
 std::vector<host::Endpoint> endpoints_of(const catalog::InstanceView& instance) {
     const auto port = instance.record.port();
     auto endpoints = endpoints_at(instance, port);
-    for (const auto& named : instance.record.ports())
-        if (named.port != port)
-            std::ranges::copy(endpoints_at(instance, named.port), std::back_inserter(endpoints));
+    for (const auto& named : catalog::named_ports(instance)) {
+        if (named.port == port || named.is_of_mesh()) continue;
+        for (const auto& endpoint : as_endpoints(named.addresses(instance), named.port))
+            if (std::ranges::count(endpoints, endpoint) == 0) endpoints.push_back(endpoint);
+    }
     return endpoints;
 }
 

@@ -70,6 +70,7 @@ auto seen_by_clients(const InstanceView& one) {
                       one.address(),
                       one.record.port(),
                       one.record.ports(),
+                      one.record.tagged_addresses(),
                       one.record.weights(),
                       one.record.meta(),
                       one.record.tags().size());

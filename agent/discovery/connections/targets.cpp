@@ -3,6 +3,7 @@
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/named_ports.hpp"
 #include "agent/discovery/connections/endpoints.hpp"
 
 #include <algorithm>
@@ -43,19 +44,26 @@ std::vector<catalog::Choice> select_tagged(const catalog::ServiceView& service,
 }
 
 // Returns nothing if no connection may go to the instance.
-std::optional<RankedTarget>
-rank_target(const catalog::Choice& choice, std::uint16_t port, const TargetRules& rules) {
+std::optional<RankedTarget> rank_target(const catalog::Choice& choice,
+                                        const catalog::OfferedPort& at,
+                                        const TargetRules& rules) {
     if (!catalog::is_in(choice.rule) || choice.rule == catalog::Rule::stand_by) return std::nullopt;
     const auto& instance = *choice.instance;
     boost::system::error_code other;
-    const auto ipv4 = boost::asio::ip::make_address_v4(catalog::lan_addresses(instance)[0], other);
+    const auto ipv4 = boost::asio::ip::make_address_v4(at.addresses(instance)[0], other);
     if (other || rules.range.contains(ipv4.to_uint())) return std::nullopt;
+    // Another site must not lead connections to this host.
+    if (choice.site != nullptr && !at.address.empty() && ipv4.is_loopback()) return std::nullopt;
     const auto weight = catalog::weight_of(instance);
     const auto& unreachable = rules.unreachable.endpoints;
-    const bool is_unreachable =
-        unreachable.contains({ipv4, port}) || unreachable.contains({ipv4, instance.record.port()});
-    return RankedTarget{{ipv4.to_uint(), port, std::max<std::uint16_t>(weight, 1)},
+    const bool is_unreachable = unreachable.contains({ipv4, at.port}) ||
+                                unreachable.contains({ipv4, instance.record.port()});
+    return RankedTarget{{ipv4.to_uint(), at.port, std::max<std::uint16_t>(weight, 1)},
                         {is_unreachable, choice.priority, weight == 0}};
+}
+
+std::optional<RankedTarget> rank_target(const catalog::Choice& choice, const TargetRules& rules) {
+    return rank_target(choice, {{}, choice.instance->record.port()}, rules);
 }
 
 std::string explain_unused(const catalog::Choice& choice, bool is_usable) {
@@ -82,14 +90,12 @@ Redirection choose_targets(net::Ipv4 address,
     std::vector<RankedTarget> usable;
     std::map<std::uint16_t, std::vector<RankedTarget>> named;
     for (const auto& choice : select_tagged(service, rules.question, tag)) {
-        const auto& record = choice.instance->record;
-        if (const auto target = rank_target(choice, record.port(), rules))
-            usable.push_back(*target);
-        for (const auto& each : record.ports()) {
-            if (each.port == record.port() || each.port == 0) continue;
+        if (const auto target = rank_target(choice, rules)) usable.push_back(*target);
+        std::set seen{choice.instance->record.port()};
+        for (const auto& each : catalog::named_ports(*choice.instance)) {
+            if (each.is_of_mesh() || !seen.insert(each.port).second) continue;
             auto& of_port = named[each.port];
-            if (const auto target = rank_target(choice, each.port, rules))
-                of_port.push_back(*target);
+            if (const auto target = rank_target(choice, each, rules)) of_port.push_back(*target);
         }
     }
     for (const auto& each : usable)
@@ -108,8 +114,7 @@ std::vector<Destination> explain_targets(const catalog::ServiceView& service,
     std::erase_if(choices, [](const auto& one) { return one.rule == catalog::Rule::other_tag; });
     std::vector<RankedTarget> usable;
     for (const auto& choice : choices)
-        if (const auto target = rank_target(choice, choice.instance->record.port(), rules))
-            usable.push_back(*target);
+        if (const auto target = rank_target(choice, rules)) usable.push_back(*target);
     const auto best = std::ranges::min_element(usable, {}, &RankedTarget::rank);
     double weights = 0;
     for (const auto& target : take_best(usable)) weights += target.weight;
@@ -118,7 +123,7 @@ std::vector<Destination> explain_targets(const catalog::ServiceView& service,
     for (const auto& choice : choices) {
         const auto& instance = *choice.instance;
         const auto& record = instance.record;
-        const auto target = rank_target(choice, record.port(), rules);
+        const auto target = rank_target(choice, rules);
         auto& one = all.emplace_back(Destination{
             .node = choice.site == nullptr
                         ? std::string(record.node())

@@ -4,6 +4,7 @@
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/interfaces.hpp"
+#include "agent/discovery/catalog/named_ports.hpp"
 
 #include <algorithm>
 #include <map>
@@ -54,16 +55,14 @@ std::vector<InstanceAddress> addresses_of(const catalog::InstanceView& instance)
         if (is_name || port == 0) return;
         all.insert({text, port, std::string(address.is_loopback() ? instance.record.node() : "")});
     };
-    const auto service = instance.record.unpack().service;
+    const auto ports = catalog::named_ports(instance);
     const std::string main_address(instance.address());
     const auto [first, second] = catalog::lan_addresses(instance);
     for (const auto& text : {main_address, first, second}) {
-        add(text, service.port);
-        for (const auto& named : service.ports) add(text, named.port);
+        add(text, instance.record.port());
+        for (const auto& named : ports)
+            add(named.address.empty() ? text : named.address, named.port);
     }
-    for (const auto& [tag, tagged] : service.tagged_addresses)
-        if (tag != "lan" && tag != "wan" && is_dns_label(tag))
-            add(tagged.address.empty() ? main_address : tagged.address, tagged.port);
     return {all.begin(), all.end()};
 }
 
