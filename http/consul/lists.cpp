@@ -229,6 +229,8 @@ public:
 
     [[nodiscard]] const ReadOptions& options() const { return choice_.wanted.read; }
     [[nodiscard]] std::string key() const {
+        if (choice_.what == Listed::service_names && !asks_for_instances())
+            return std::string(registrations_key);
         return service_.empty() ? std::string(catalog_key()) : service_key(service_);
     }
 
@@ -447,6 +449,37 @@ private:
     mutable ListSections executed_;
 };
 
+// Gateways such as APISIX read the instances again only at a new index of catalog/services.
+coord::Task<Answer>
+fetch_names(Api& api, std::shared_ptr<const CatalogList> list, std::string site) {
+    auto answer = co_await api.lists.fetch(std::move(list));
+    answer.edition = api.catalog.last_registration(site).version;
+    co_return answer;
+}
+
+// Such a gateway reads all services each time, so it is woken at most once a second. Its last reply
+// was before this request, and before the change.
+coord::Task<Response>
+read_names(Api& api, const Request& request, std::shared_ptr<const CatalogList> list) {
+    using Clock = std::chrono::steady_clock;
+    constexpr std::chrono::seconds between_replies{1};
+    Query query{list->key()};
+    query.fetch = [&api, list, site = request.site] { return fetch_names(api, list, site); };
+    auto options = list->options();
+    const auto asked_at = Clock::now();
+    auto response = co_await read(api, request, options, query);
+    const auto changed_at = api.catalog.last_registration(request.site).at;
+    const auto due =
+        std::min(std::min(asked_at, changed_at) + between_replies, asked_at + options.wait);
+    const auto pause = std::chrono::ceil<std::chrono::milliseconds>(due - Clock::now());
+    if (options.index == 0 || response.status != 200 || pause.count() <= 0 || api.queries.full())
+        co_return response;
+    response = {};  // Keeps a parked query small.
+    co_await api.queries.park_until_touched({}, pause, request.on_hangup);
+    options.index = 0;
+    co_return co_await read(api, request, options, query);
+}
+
 }  // namespace
 
 void wrap_array(List& list, std::string opening, std::string closing, bool is_pretty) {
@@ -495,6 +528,7 @@ coord::Task<Response> read_list(Api& api, const Request& request, Listed what) {
         co_await admit_writer(api, request, std::get<Selection>(selection));
     const auto list = std::make_shared<const CatalogList>(
         api, request, what, std::move(std::get<Selection>(selection)));
+    if (what == Listed::service_names) co_return co_await read_names(api, request, list);
     Query query{list->key()};
     query.fetch = [&lists = api.lists, list] { return lists.fetch(list); };
     co_return co_await read(api, request, list->options(), std::move(query));

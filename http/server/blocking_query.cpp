@@ -91,7 +91,8 @@ BlockingQueries::Seen* BlockingQueries::find_seen(const std::string& name) {
 
 std::uint64_t
 BlockingQueries::settle(const std::string& name, Answer& answer, std::uint64_t newest) {
-    const auto print = fingerprint(answer.response) + (answer.silent_since_ms ? 1 : 0);
+    const auto print =
+        fingerprint(answer.response) + (answer.silent_since_ms ? 1 : 0) + 2 * answer.edition;
     auto* seen = find_seen(name);
     if (seen == nullptr) {
         recent_[name] = {print, answer.index};

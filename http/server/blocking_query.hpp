@@ -38,6 +38,7 @@ struct Answer {
     bool is_behind = false;  // its scope has changed again while it was made
     // If it is about a site that is not linked: when that was last current, in ms since 1970.
     std::optional<std::int64_t> silent_since_ms = {};
+    std::uint64_t edition = 0;  // A result with another one has changed, whatever its body is.
 };
 
 struct Query {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <tuple>
 
 namespace http {
@@ -62,12 +63,23 @@ bool count_tags(CatalogView::Service& service, TagUses more) {
     return true;
 }
 
-// Returns whether a site or one of its tags has come or gone. `before` may be null.
+bool is_registration(const agent::catalog::Instances::Change& instance) {
+    const auto& [before, after] = instance;
+    if (before == nullptr || after == nullptr || before->address() != after->address()) return true;
+    return !before->record.is_same(after->record) &&
+           before->record.unpack().service != after->record.unpack().service;
+}
+
+// Returns whether a site or one of its tags has come or gone. `before` may be null. Adds the sites
+// in which an instance has come, changed or gone to `changed`.
 bool count_remote(CatalogView::RemoteCounts& remote_counts,
                   const agent::catalog::ServiceView* before,
-                  const agent::catalog::ServiceView& after) {
+                  const agent::catalog::ServiceView& after,
+                  std::set<std::string>& changed) {
     bool is_new = std::erase_if(remote_counts.by_site, [&](const auto& site) {
-                      return after.abroad->find(site.first) == nullptr;
+                      if (after.abroad->find(site.first) != nullptr) return false;
+                      changed.insert(site.first);
+                      return true;
                   }) > 0;
     for (const auto& part : after.abroad->parts) {
         const auto* const was = before == nullptr ? nullptr : before->abroad->find(part.site);
@@ -75,8 +87,11 @@ bool count_remote(CatalogView::RemoteCounts& remote_counts,
             was == nullptr ? agent::catalog::instances_of(nullptr) : was->instances;
         auto& service = remote_counts.by_site[part.site];
         TagUses tags;
-        for (const auto& instance : part.instances.changes_since(instances))
+        for (const auto& instance : part.instances.changes_since(instances)) {
             count_instance(instance, service.counts, tags);
+            if (!changed.contains(part.site) && is_registration(instance))
+                changed.insert(part.site);
+        }
         is_new = count_tags(service, std::move(tags)) || was == nullptr || is_new;
     }
     return is_new;
@@ -112,9 +127,11 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::ServiceView
     const auto before = std::exchange(service.view, change.after);
     service.changed_at = version_;
     TagUses tags;
+    bool is_registered = false;
     for (const auto& instance :
          agent::catalog::changed_instances(before.get(), change.after.get())) {
         count_instance(instance, service.counts, tags);
+        is_registered = is_registered || is_registration(instance);
         if (instance.before != nullptr && instance.after != nullptr &&
             is_same_on_node(*instance.before, *instance.after))
             continue;
@@ -122,6 +139,7 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::ServiceView
         if (touched.keys.empty() || touched.keys.back() != key)
             touched.keys.push_back(std::move(key));
     }
+    if (is_registered) note_registration({}, touched);
     const bool was_listed = !agent::catalog::instances_of(before.get()).empty();
     const bool is_listed = !agent::catalog::instances_of(change.after.get()).empty();
     // catalog/services has the servers' service if the catalog does not.
@@ -152,6 +170,18 @@ void CatalogView::apply(const agent::catalog::Change<agent::catalog::NodeView>& 
     server_nodes_.insert_or_assign(server, name);
 }
 
+void CatalogView::note_registration(const std::string& site, Touched& touched) {
+    for (const auto name :
+         {std::string_view(site), agent::sites::any_site, agent::sites::all_sites})
+        registrations_[std::string(name)] = {version_, applied_at_};
+    touched.keys.emplace_back(registrations_key);
+}
+
+CatalogView::Registration CatalogView::last_registration(std::string_view site) const {
+    const auto found = registrations_.find(site);
+    return found == registrations_.end() ? Registration() : found->second;
+}
+
 // Call this after the changes of this site.
 void CatalogView::apply_sites(const agent::catalog::Publication& publication, Touched& touched) {
     auto& keys = touched.keys;
@@ -162,6 +192,7 @@ void CatalogView::apply_sites(const agent::catalog::Publication& publication, To
     }
     bool are_names_new = touched.all_services || std::ranges::count(keys, services_key) > 0;
     bool is_remote_new = false;
+    std::set<std::string> changed_sites;
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (change.after && change.after->abroad) {
@@ -169,8 +200,11 @@ void CatalogView::apply_sites(const agent::catalog::Publication& publication, To
             auto& remote_counts = remote_counts_[name];
             remote_counts.changed_at = version_;
             are_names_new =
-                count_remote(remote_counts, before.get(), *change.after) || are_names_new;
+                count_remote(remote_counts, before.get(), *change.after, changed_sites) ||
+                are_names_new;
         } else if (remote_.erase(name) > 0) {
+            for (const auto& [site, counts] : remote_counts_.at(name).by_site)
+                changed_sites.insert(site);
             remote_counts_.erase(name);
             are_names_new = true;
         } else {
@@ -179,7 +213,9 @@ void CatalogView::apply_sites(const agent::catalog::Publication& publication, To
         is_remote_new = true;
         keys.push_back(service_key(name));
     }
+    for (const auto& site : changed_sites) note_registration(site, touched);
     if (are_names_new) keys.emplace_back(whole_services_key);
+    if (are_names_new) keys.emplace_back(registrations_key);
     if (is_remote_new) keys.emplace_back(remote_key);
     if (is_remote_new || touched.all_services || std::ranges::count(keys, all_key) > 0)
         keys.emplace_back(whole_key);
@@ -191,6 +227,7 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     touched.restored = index < index_;
     index_ = index;
     ++version_;
+    applied_at_ = now;
     const bool is_news = synced_ != publication.synced || connected_ != publication.connected;
     const bool is_first = connected_at_ == TimePoint{};
     if (is_first || (connected_ && synced_)) lost_at_ = now;

@@ -31,6 +31,8 @@ std::string node_key(std::string_view node);
 std::string kv_key(std::string_view key);
 std::string kv_prefix_key(std::string_view prefix);
 inline constexpr std::string_view services_key = "services";  // names and tags
+// As services_key, and whenever an instance comes, changes or goes, in any site.
+inline constexpr std::string_view registrations_key = "registrations";
 inline constexpr std::string_view nodes_key = "nodes";
 inline constexpr std::string_view all_key = "all";        // any change of the catalog
 inline constexpr std::string_view sites_key = "sites";    // their records, drains and rules
@@ -83,6 +85,11 @@ public:
 
     using ServerNodes = std::map<std::string, std::string, std::less<>>;
     using TimePoint = std::chrono::steady_clock::time_point;
+    // The last publication in which an instance came, changed or went. Checks and drains do not count.
+    struct Registration {
+        std::uint64_t version = 0;
+        TimePoint at = {};
+    };
 
     Touched apply(const agent::catalog::Publication& publication, TimePoint now);
 
@@ -125,6 +132,8 @@ public:
     [[nodiscard]] std::uint64_t version() const { return version_; }
     // The version that last touched this key of the catalog or of the sites.
     [[nodiscard]] std::uint64_t changed_at(std::string_view key) const;
+    // `site` as in Request.
+    [[nodiscard]] Registration last_registration(std::string_view site) const;
     [[nodiscard]] ServiceState find_state(std::string_view service) const;
     // Of all services, in their order.
     [[nodiscard]] std::vector<std::shared_ptr<const agent::catalog::ServiceView>> views() const;
@@ -141,6 +150,7 @@ private:
 
     void apply(const agent::catalog::Change<agent::catalog::NodeView>& change, Touched& touched);
     void apply(const agent::catalog::Change<agent::catalog::ServiceView>& change, Touched& touched);
+    void note_registration(const std::string& site, Touched& touched);
     void apply_sites(const agent::catalog::Publication& publication, Touched& touched);
 
     Services services_;
@@ -160,6 +170,8 @@ private:
                                                           {remote_key, 0},
                                                           {whole_services_key, 0},
                                                           {whole_key, 0}};
+    std::map<std::string, Registration, std::less<>> registrations_;  // by site, as in Request
+    TimePoint applied_at_;
     bool synced_ = false;
     bool connected_ = false;
     TimePoint connected_at_;  // when it was last connected

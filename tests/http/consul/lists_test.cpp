@@ -297,8 +297,11 @@ TEST_F(Lists, are_after_random_changes_as_if_computed_anew) {
             << step << " " << name << reply.body.substr(0, 99);
         auto& before = earlier[name];
         ASSERT_GE(reply.index(), before.index()) << step << " " << name;
-        ASSERT_EQ(reply.index() == before.index(), reply.body == before.body)
-            << step << " " << name;
+        // The index of the list of services also moves with their instances.
+        if (asked.path != "catalog/services" || reply.body != before.body) {
+            ASSERT_EQ(reply.index() == before.index(), reply.body == before.body)
+                << step << " " << name;
+        }
         before = std::move(reply);
     }
 }

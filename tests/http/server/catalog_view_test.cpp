@@ -98,6 +98,24 @@ TEST(CatalogView, touches_the_list_of_services_only_when_names_or_tags_changed) 
     EXPECT_THAT(touched.keys, Contains(std::string(services_key)));
 }
 
+TEST(CatalogView, notes_when_an_instance_comes_changes_or_goes_but_not_its_health) {
+    View view;
+    std::uint64_t index = 0;
+    const auto is_noted = [&](const std::vector<support::Instance>& instances) {
+        const auto touched = apply(view, with(++index, support::make_service("web", instances)));
+        const bool is_last = view.last_registration({}).version == view.version();
+        EXPECT_EQ(std::ranges::count(touched.keys, registrations_key), is_last ? 1 : 0);
+        return is_last;
+    };
+
+    EXPECT_TRUE(is_noted({{.node = host1}}));
+    EXPECT_TRUE(is_noted({{.node = host1, .port = 81}}));
+    EXPECT_FALSE(is_noted({{.node = host1, .port = 81}}));
+    EXPECT_FALSE(is_noted({{.node = host1, .port = 81, .health = agent::Health::critical}}));
+    EXPECT_TRUE(is_noted({}));
+    EXPECT_EQ(view.last_registration("west").version, 0U);
+}
+
 // A service's znode is created before its instances and deleted after them. Without instances, the
 // service is not in the list.
 TEST(CatalogView, touches_the_list_of_services_when_the_first_instance_comes_and_the_last_goes) {
