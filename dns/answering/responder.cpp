@@ -59,6 +59,7 @@ void add_answer(const Answer& answer, Portion portion, ReplyDraft& draft, Random
 // The parents of names that are not in the table (RFC 8020).
 bool is_always_there(Octets key, const ResponderOptions& options) {
     return text(key) == Grammar::one_label || text(key) == Grammar::peer_label ||
+           Grammar::is_above_query(key) ||
            (options.virtuals != nullptr && text(key) == Grammar::virtual_label);
 }
 
@@ -177,8 +178,8 @@ Responder::find_name(const QueryName& name, Place& place, const Answers* found) 
     return answers;
 }
 
-// Returns the answers of a name, given those of its key. They differ for <service>.one, and for a
-// free name that has records of its own below the datacenter.
+// Returns the answers of a name, given those of its key. They differ for <service>.one, for
+// _<query>._tcp.query, and for a free name that has records of its own below the datacenter.
 const Answers*
 Responder::find_exact(const QueryName& name, Place& place, const Answers* found) const {
     if (place.zone->space != Space::forward) return found;
@@ -186,6 +187,10 @@ Responder::find_exact(const QueryName& name, Place& place, const Answers* found)
         const auto* own = table_.find(Space::forward, name.whole().first(place.apex_at));
         if (own != nullptr && own->has_records()) return own;
         if (found == nullptr) found = own;
+    }
+    if ((found == nullptr || found->is_mere_parent()) && Grammar::map_to_query(place)) {
+        const auto* const query = find_key(place);
+        return query != nullptr ? query : found;
     }
     if (options_.virtuals != nullptr) place.is_virtual = options_.virtuals->claims(place.key);
     if (found != nullptr &&

@@ -49,6 +49,18 @@ std::string_view label_before(Octets key, std::string_view kind) {
 
 bool is_underscored(Octets label) { return label[0] == '_'; }
 
+constexpr std::string_view queries_label{"\5query"};
+
+// Returns the labels before _<protocol>.query; nothing for any other key.
+std::optional<std::string_view> before_query_protocol(Octets key) {
+    auto labels = text(key);
+    if (!labels.ends_with(queries_label) || !Grammar::is_query(key)) return std::nullopt;
+    labels.remove_suffix(queries_label.size());
+    const auto protocol = last_label(labels);
+    if (!protocol.starts_with('_')) return std::nullopt;
+    return labels.substr(0, labels.size() - 1 - protocol.size());
+}
+
 // True for _web._tcp and _web._primary, but not for _dns-sd._udp, the parent of DNS-SD's own names.
 bool is_service_spelling(const QueryName& name) {
     if (!is_underscored(name.label(0)) || !is_underscored(name.label(1))) return false;
@@ -192,6 +204,18 @@ bool Grammar::map_one_to_service(Place& place) {
     place.key = Octets(place.composed).first(service.size() + service_label.size());
     return place.one = true;
 }
+
+bool Grammar::map_to_query(Place& place) {
+    const auto name = before_query_protocol(place.key).value_or("");
+    if (name.empty() || name[0] < 2 || name[1] != '_') return false;
+    place.composed[0] = static_cast<std::uint8_t>(name[0] - 1);
+    std::memmove(&place.composed[1], &name[2], name.size() - 2);
+    std::memcpy(&place.composed[name.size() - 1], queries_label.data(), queries_label.size());
+    place.key = Octets(place.composed).first(name.size() - 1 + queries_label.size());
+    return true;
+}
+
+bool Grammar::is_above_query(Octets key) { return before_query_protocol(key).has_value(); }
 
 std::string Grammar::virtual_name(Octets key) {
     if (!text(key).ends_with(virtual_label)) return {};

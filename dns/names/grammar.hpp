@@ -10,6 +10,7 @@
 //   <service>.service   [<tag>. …]<tag>.<service>.service   _<service>._<tag|tcp>[.service]
 //   _<port>._tcp.<service>.service   _<number>._<scheme>.<service>.service
 //   <node>.node         <query>.query         <hex address>.addr        ns
+//   _<query>._<protocol>.query   the same as <query>.query, unless the name has records of its own
 //   <service>.one       a single address, unless the configuration or DNS UPDATE has the name
 //   [<tag>.]<service>.virtual   likewise; only for this host: see VirtualAnswers
 //   <instance>._<service>._tcp   _<tag>._sub._<service>._tcp   <what>._dns-sd._udp   (RFC 6763)
@@ -114,6 +115,10 @@ public:
     [[nodiscard]] bool is_delegated(const QueryName& name, const Place& place) const;
     // Maps <service>.one to the service. Returns false and changes nothing for any other name.
     static bool map_one_to_service(Place& place);
+    // Likewise, maps _<query>._<protocol>.query to <query>.query. As in Consul, any protocol will do.
+    static bool map_to_query(Place& place);
+    // Whether the key may be a parent of such a name. It then always exists.
+    static bool is_above_query(Octets key);
     // The parent of the <service>.one names. It always exists.
     static constexpr std::string_view one_label{"\3one"};
     static constexpr std::string_view virtual_label{"\7virtual"};
