@@ -49,7 +49,7 @@ Labels AliasLoops::without_site(const Labels& name) const {
     if (own != nullptr && !own->is_mere_parent()) return name;
     const auto [site, labels] = Grammar::split_at_site(read, place);
     const bool has_home = is_several_sites(site) || grammar_.is_datacenter(site) ||
-                          table_.find_site(site) == SiteKind::own;
+                          table_.find_site(table_.name_site(site)) == SiteKind::own;
     return has_home && labels > 0 ? name.substr(0, read.label_at[labels]) + grammar_.domain()
                                   : name;
 }

@@ -73,20 +73,22 @@ void check_keys(TableReader& in, const SinkKind& row) {
     }
 }
 
+bool is_one_label(const std::string& name) {
+    return name.find('.') == std::string::npos && net::is_domain(name);
+}
+
 SinkConfig read_sink(TableReader& in) {
     SinkConfig sink;
     in.take("name",
             sink.name,
             text_that("a name of letters, digits, hyphens and underscores, such as \"edge\"",
-                      [](const auto& name) {
-                          return name.find('.') == std::string::npos && net::is_domain(name);
-                      }));
+                      is_one_label));
     const SinkKind* row = nullptr;
     in.take("kind", row, kind_row());
     in.take_list("services", sink.services, text());
     in.take_list("tags", sink.tags, text());
     in.take("zone", sink.zone, text());
-    in.take("site", sink.site, text_that("the name of a site, \"any\" or \"all\"", is_dns_label));
+    in.take("site", sink.site, text_that("the name of a site, \"any\" or \"all\"", is_one_label));
     in.take("passing", sink.only_passing, boolean());
     if (row != nullptr) {
         sink.kind = row->name;

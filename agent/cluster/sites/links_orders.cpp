@@ -2,6 +2,7 @@
 #include "agent/cluster/authority/invitation.hpp"
 #include "agent/cluster/sites/links.hpp"
 #include "agent/cluster/sites/site.hpp"
+#include "agent/cluster/sites/site_name.hpp"
 #include "agent/cluster/sites/tls_link.hpp"
 #include "coord/base/fallible.hpp"
 
@@ -64,6 +65,7 @@ coord::Task<std::optional<LinkAnswer>> Links::prepare(LinkOrder& order) {
     const auto trust = store_.trust();
     const bool is_named = !order.name.empty();
     if (!is_named) order.name = trust->own.empty() ? fold_case(options_.datacenter) : trust->own;
+    order.name = with_hyphens(order.name);
     auto ready = trust->check_own_name(order.name);
     if (ready.failed() && !is_named)
         co_return refuse_order(ready.why() + ". Name this site with --name");
@@ -226,7 +228,7 @@ Links::use_token(SiteToken token, std::string address, std::string own, LinkedSi
 // ---- removing
 
 coord::Task<LinkAnswer> Links::remove(std::string name, std::string by) {
-    name = fold_case(name);
+    name = with_hyphens(fold_case(name));
     const auto checked = options_.check_host();
     if (!is_running_ && !checked.refusal.empty()) co_return refuse_order(checked.refusal);
     if (!co_await store_.refresh()) co_return refuse_order(core_is_silent);

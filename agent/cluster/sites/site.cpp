@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "agent/cluster/sites/site_name.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/fallible.hpp"
 
@@ -64,7 +65,8 @@ const Site* Sites::find_named(std::string_view name) const {
     const auto has_it = [folded = fold_case(name)](const Site& site) {
         return !folded.empty() && site.record.report && site.record.report->datacenter == folded;
     };
-    return std::ranges::count_if(all, has_it) == 1 ? &*std::ranges::find_if(all, has_it) : nullptr;
+    if (std::ranges::count_if(all, has_it) == 1) return &*std::ranges::find_if(all, has_it);
+    return find(with_hyphens(std::string(name)));
 }
 
 const Site* Sites::own() const {

@@ -1,5 +1,7 @@
 #include "agent/discovery/remote/site_watch.hpp"
 
+#include "agent/cluster/sites/site_name.hpp"
+
 #include <algorithm>
 #include <cstdlib>
 
@@ -46,7 +48,7 @@ void SiteWatch::look_at(Conversation& link, std::string_view datacenter, TimePoi
         record_.report = link.other_report();
         if (auto& report = record_.report;
             report && (report->datacenter == datacenter ||
-                       sites::check_site_name(report->datacenter).failed()))
+                       sites::check_site_name(sites::with_hyphens(report->datacenter)).failed()))
             report->datacenter.clear();
     }
     record_.confirmed = std::max(record_.confirmed, link.exporter().confirmed());
