@@ -92,7 +92,8 @@ struct Server::Parts {
                     .awaits_dynamic_names = options.updates.has_value(),
                     .exact_at = exact_at(),
                     .draft = transferred(),
-                    .defers_draft = true}),
+                    .defers_draft = true,
+                    .forwards = options.config.forward.enabled}),
           responder(table, grammar, responder_options()) {
         const auto& config = options.config;
         if (config.forward.enabled) inbox.emplace();

@@ -411,7 +411,23 @@ private:
         }
     }
 
+    // One of our names leads to it. Each new text is logged and written, so there is one a minute.
+    void note_unknown_hostname(const ForwardedQuery& query, const ForwardAnswer& answer) {
+        if (!query.authoritative || answer.rcode != Rcode::name_error ||
+            !answer.local_target.empty())
+            return;
+        const auto now = Clock::now();
+        if (now < next_unknown_at_) return;
+        next_unknown_at_ = now + std::chrono::minutes(1);
+        unknown_.raise(
+            fmt::format("{} leads to the hostname {}, which the name servers do not know",
+                        format_name(query.question()),
+                        format_name(query.name())),
+            std::chrono::minutes(10));
+    }
+
     void reply(const ForwardedQuery& query, const Relayed& relayed) {
+        note_unknown_hostname(query, *relayed.answer);
         const auto made = relay(query, relayed);
         if (made.forward) return;
         const auto& transport = query.source->transport();
@@ -442,6 +458,8 @@ private:
     ForwardCache cache_;
     std::unordered_map<PendingQueries::AttemptId, Call> calls_;
     coord::Fault loop_{"dns.forward", "dns_forward_loop", coord::Severity::notice};
+    coord::Fault unknown_{"dns.forward", "dns_hostname_unknown", coord::Severity::notice};
+    Clock::time_point next_unknown_at_;
     // If the agent has replaced the host's name servers, its programs have lost that name.
     coord::Fault hidden_{"dns.forward",
                          "dns_answer_filtered",

@@ -46,6 +46,7 @@ struct CompilerOptions {
     std::function<std::optional<agent::CatalogIndex>()> exact_at = {};
     ZoneDraft* draft = nullptr;  // for zone transfers; null: there are none
     bool defers_draft = false;   // Services reach the draft only by AnswerCompiler::draft().
+    bool forwards = false;       // the agent has a forwarder
 };
 
 // A counter to which several threads add.

@@ -48,6 +48,20 @@ bool has_invalid_address(const Candidate& candidate) {
     });
 }
 
+void count_hostname(const Grammar& grammar,
+                    const Candidate& candidate,
+                    int by,
+                    HostnameNotices::Counts& counts) {
+    if (candidate.ips()) {
+        counts.addresses += by;
+        return;
+    }
+    const auto name = parse_hostname(agent::catalog::lan_addresses(*candidate.choice.instance)[0]);
+    if (!name || fold(*name).ends_with(grammar.domain())) return;
+    const bool is_short = name->size() == 2U + static_cast<std::uint8_t>(name->front());
+    (is_short ? counts.short_names : counts.full_names) += by;
+}
+
 }  // namespace
 
 ServiceNames::ServiceNames(Compilation& compilation, ReverseNames& reverse, AliasLoops loops)
@@ -55,6 +69,7 @@ ServiceNames::ServiceNames(Compilation& compilation, ReverseNames& reverse, Alia
       reverse_(reverse),
       browse_(compilation),
       sites_(compilation),
+      hostnames_(compilation.options.forwards),
       loops_(std::move(loops)) {
     compilation_.table.retain(Space::forward, "\7service");
     compilation_.table.retain(Space::forward, "\4addr");
@@ -163,6 +178,7 @@ void ServiceNames::count(Entry& entry,
     count_tags(service, content.name(), candidate.tags(), by);
 
     auto& sums = service.sums;
+    count_hostname(grammar, candidate, by, sums.hostnames);
     const auto pointer = content.is_browsable
                              ? browse_name(grammar, instance, *Grammar::type_of(content.name()))
                              : std::nullopt;
@@ -198,6 +214,7 @@ void ServiceNames::count_tags(Service& service, const std::string& name, const T
 void ServiceNames::put(Entry& entry, ServiceContent content) {
     auto& [key, service] = entry;
     const auto former = service.version;
+    hostnames_.update(std::string(Grammar::service_of(octets(key))), service.sums.hostnames);
     if (compilation_.options.draft != nullptr) undrafted_.try_emplace(key, former);
     if (std::exchange(service.are_tags_changed, false)) {
         const auto& before = content_of(former);

@@ -16,6 +16,7 @@
 #include "dns/names/alias_loops.hpp"
 #include "dns/names/browse_names.hpp"
 #include "dns/names/compilation.hpp"
+#include "dns/names/hostname_notices.hpp"
 #include "dns/names/reverse_names.hpp"
 #include "dns/names/service_version.hpp"
 #include "dns/names/site_names.hpp"
@@ -63,6 +64,7 @@ private:
         std::int32_t healthy = 0;
         std::int32_t invalid_addresses = 0;
         std::int32_t left_out = 0;  // tags, names and metadata that DNS cannot represent
+        HostnameNotices::Counts hostnames;
     };
     struct Service {
         Version version;
@@ -91,6 +93,7 @@ private:
     ReverseNames& reverse_;
     BrowseNames browse_;
     SiteNames sites_;
+    HostnameNotices hostnames_;
     std::shared_ptr<const agent::sites::Sites> known_sites_;
     AliasLoops loops_;
     bool aliases_changed_ = false;                     // since review_loops()

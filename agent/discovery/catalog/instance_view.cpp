@@ -1,6 +1,7 @@
 #include "agent/discovery/catalog/instance_view.hpp"
 
 #include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -31,6 +32,14 @@ LanAddresses keep_hostname(LanAddresses addresses) {
     return addresses;
 }
 
+// Spring registers the name of its host. No resolver adds a search domain to the target of a CNAME.
+bool has_short_name_of_node(const InstanceView& instance) {
+    const auto address = instance.record.address();
+    const auto node = instance.record.node();
+    return instance.node && is_same_name(address, node.substr(0, node.find('.'))) &&
+           net::is_ip_address(instance.node->record.address);
+}
+
 }  // namespace
 
 LanAddresses lan_addresses(const NodeRecord& node) {
@@ -40,8 +49,9 @@ LanAddresses lan_addresses(const NodeRecord& node) {
 }
 
 LanAddresses lan_addresses(const InstanceView& instance) {
-    const bool is_at_node = instance.record.address().empty() && instance.node &&
-                            !instance.node->record.tagged_addresses.empty();
+    const bool is_at_node = instance.record.address().empty()
+                                ? instance.node && !instance.node->record.tagged_addresses.empty()
+                                : has_short_name_of_node(instance);
     auto addresses =
         is_at_node ? lan_addresses(instance.node->record) : by_family(instance.address());
     for (const auto& [tag, tagged] : instance.record.tagged_addresses())
