@@ -113,10 +113,7 @@ template <class Noun>
 void take_fields(TableReader& in, Noun& out) {
     each_field<Noun>([&](const auto& field) {
         const auto& [key, consul, znode, alias] = field.keys;
-        auto rule = field.rule;
-        // validate() judges a tagged address, because that depends on its tag.
-        if constexpr (std::is_same_v<Noun, TaggedAddress>) rule.text = {};
-        if (!key.empty()) take_value(in, key, rule, out.*field.member);
+        if (!key.empty()) take_value(in, key, field.rule, out.*field.member);
         if (alias.empty()) return;
         if (in.has(key) && in.has(alias)) {
             in.report("\"" + std::string(alias) + "\" is \"" + std::string(key) +

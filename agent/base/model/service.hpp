@@ -147,7 +147,7 @@ struct NodeRecord {
 // clang-format off
 constexpr auto fields_of(const TaggedAddress*) {
     return std::tuple{
-        Field{&TaggedAddress::address, {"address", "Address", "address"}, {.text = host_text}},
+        Field{&TaggedAddress::address, {"address", "Address", "address"}},
         Field{&TaggedAddress::port, {"port", "Port", "port"}, {.max = 65535, .min = 1}},
     };
 }
