@@ -9,10 +9,14 @@
 #include "agent/base/model/plain_name.hpp"
 #include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/decimal.hpp"
+#include "agent/base/net/short_duration.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <concepts>
+#include <fnmatch.h>
 #include <iterator>
+#include <set>
 #include <type_traits>
 #include <utility>
 
@@ -28,6 +32,14 @@ struct Written {
 };
 
 constexpr const char* closed_quotes = "words whose quotes are closed";
+
+std::string escape_specifiers(std::string_view text) {
+    std::string result;
+    for (const char c : text) result += c == '%' ? "%%" : std::string(1, c);
+    return result;
+}
+
+std::string to_word(std::string_view text) { return quote_word(escape_specifiers(text)); }
 
 std::optional<std::vector<std::string>> words_of(const Written& written) {
     auto words = split_words(written.value);
@@ -53,20 +65,45 @@ std::string take(const Written& written, const FieldRule& rule, std::string& to)
     return std::string(rule.text.expected) + (why->empty() ? "" : " (" + *why + ")");
 }
 
-std::string take(const Written& written, const FieldRule& rule, std::uint16_t& to) {
+template <std::integral Number>
+std::string take(const Written& written, const FieldRule& rule, Number& to) {
     const auto value = text_of(written);
     to = 0;
     if (value.empty()) return {};
     const auto number = net::parse_decimal(value);
     if (!number || *number < rule.min || *number > rule.max)
         return "a number from " + std::to_string(rule.min) + " to " + std::to_string(rule.max);
-    to = static_cast<std::uint16_t>(*number);
+    to = static_cast<Number>(*number);
     return {};
 }
 
 std::string take(const Written& written, const FieldRule& rule, std::optional<std::uint16_t>& to) {
     to.reset();
     return text_of(written).empty() ? std::string() : take(written, rule, to.emplace());
+}
+
+std::string take(const Written& written, const FieldRule& rule, std::chrono::milliseconds& to) {
+    const auto value = text_of(written);
+    const auto duration = net::parse_duration(value);
+    to = duration.value_or(std::chrono::milliseconds());
+    return value.empty() || (duration && to.count() >= rule.min) ? "" : "a duration such as 10s";
+}
+
+std::string take(const Written& written, const FieldRule&, std::optional<Health>& to) {
+    to = parse_health(text_of(written));
+    return to ? "" : "passing, warning or critical";
+}
+
+std::string take(const Written& written, const FieldRule& rule, std::vector<int>& to) {
+    return text_of(written).empty() ? "a number" : take(written, rule, to.emplace_back());
+}
+
+std::string take(const Written& written, const FieldRule&, HeaderFields& to) {
+    const auto text = text_of(written);
+    const auto equals = text.find('=');
+    if (equals == std::string::npos) return "NAME=VALUE";
+    to.emplace_back(text.substr(0, equals), text.substr(equals + 1));
+    return {};
 }
 
 // The words of systemd.syntax(7).
@@ -97,72 +134,259 @@ std::string take(const Written& written, const FieldRule&, std::map<std::string,
     return {};
 }
 
-std::string take_check(const Written& written, std::vector<CheckDefinition>& to) {
-    const auto words = words_of(written);
-    if (!words) return closed_quotes;
-    if (words->empty()) to.clear();
-    for (const auto& target : *words) {
-        CheckDefinition check;
-        check.interval = check_interval;
-        const bool is_url = target.find("://") != std::string::npos;
-        check.kind = is_url ? CheckKind::http : CheckKind::tcp;
-        (is_url ? check.http : check.tcp) = target;
-        if (!find_fault(check).empty()) return "a URL or HOST:PORT";
-        to.push_back(std::move(check));
-    }
-    return {};
-}
-
 std::string take_repair(const Written& written, std::vector<std::string>& actions) {
     auto expected = take(written, {}, actions);
     const bool are_valid = std::all_of(actions.begin(), actions.end(), is_plain_name);
     return are_valid ? expected : "restart or the name of a command";
 }
 
-struct Section {
-    bool is_there = false;
-    ServiceDefinition service;
-    std::vector<std::string> repairs;
+// ---- values that are a table in a file: words KEY=VALUE with the keys of that table
+
+using Words = std::vector<std::string>;
+
+// A URL may contain '=' as well.
+bool is_setting(const std::string& word) {
+    const auto mark = word.find_first_of("=:/");
+    return mark != std::string::npos && word[mark] == '=';
+}
+
+// Returns an error message, or nothing. It never has the value, which may be a secret. `known` are
+// the keys that the caller reads itself.
+template <class Noun>
+std::string take_setting(const std::string& word, Noun& to, std::vector<std::string_view> known) {
+    if (!is_setting(word)) return "KEY=VALUE expected";
+    const auto key = word.substr(0, word.find('='));
+    const auto value = to_word(word.substr(key.size() + 1));
+    std::optional<std::string> expected;
+    each_field<Noun>([&](const auto& field) {
+        if (field.keys.toml.empty()) return;
+        known.push_back(field.keys.toml);
+        if (!key.empty() && (key == field.keys.toml || key == field.keys.toml_alias))
+            expected = take({value, ""}, field.rule, to.*field.member);
+    });
+    if (!expected) return "unknown key " + quote_unless_secret(key) + suggestion(key, known);
+    return expected->empty() ? "" : key + "= must be " + *expected;
+}
+
+// Each take_table() returns an error message, or nothing. A word without a key is the first field.
+template <class Noun>
+requires has_fields<Noun> std::string take_table(const Words& words, Noun& to) {
+    const auto first = std::string(std::get<0>(fields<Noun>).keys.toml) + "=";
+    for (const auto& word : words) {
+        auto fault = take_setting(is_setting(word) ? word : first + word, to, {});
+        if (!fault.empty()) return fault;
+    }
+    return {};
+}
+
+template <class Noun>
+std::string take_table(const Words& words, std::vector<Noun>& to) {
+    return take_table(words, to.emplace_back());
+}
+
+template <class Noun>
+std::string take_table(const Words& words, std::map<std::string, Noun>& to) {
+    if (is_setting(words.front())) return "the first word must be a name";
+    return take_table(Words(words.begin() + 1, words.end()), to[words.front()]);
+}
+
+struct SectionCheck {
+    CheckDefinition definition;
+    Words repairs;
 };
 
-// Calls visit(key, field) for each field that has an entry in the section.
+struct Section {
+    bool is_there = false;
+    ServiceDefinition service;  // without its checks
+    std::vector<SectionCheck> checks;
+    CheckDefinition times;  // for the checks that do not have their own
+    Words repairs;
+};
+
+// Calls visit(key, field) for the times that all kinds of checks have.
 template <class Visit>
-void each_entry(Visit visit) {
-    each_field<ServiceDefinition>([&](const auto& field) {
-        ServiceDefinition service;
-        if constexpr (requires { take({}, field.rule, service.*field.member); }) {
-            const auto name = field.keys.toml == "name" ? "Name" : field.keys.consul;
-            const auto key = field.keys.toml;
-            if (!name.empty() && key != "unit" && key != "enable_tag_override") visit(name, field);
+void each_time(Visit visit) {
+    each_field<CheckDefinition>([&]<class T>(const Field<CheckDefinition, T>& field) {
+        if constexpr (std::is_same_v<T, std::chrono::milliseconds>) {
+            if (!field.rule.kind) visit(field.keys.consul, field);
         }
     });
 }
 
-// Sets the field of that name. Returns an error message, or nothing.
-std::string take(std::string_view key, const Written& written, Section& section) {
-    std::vector<std::string_view> known{"Check", "Repair"};
-    std::string expected;
-    auto& to = section.service;
-    bool is_taken = key == "Check" || key == "Repair";
-    if (key == "Check") expected = take_check(written, to.checks);
-    if (key == "Repair") expected = take_repair(written, section.repairs);
-    each_entry([&](std::string_view name, const auto& field) {
-        known.push_back(name);
-        if (name != key) return;
-        is_taken = true;
-        expected = take(written, field.rule, to.*field.member);
+CheckDefinition with_times(CheckDefinition check, const CheckDefinition& times) {
+    each_time([&](std::string_view, const auto& field) {
+        const bool is_used = field.member != &CheckDefinition::interval || is_polled(check.kind);
+        if (is_used && (check.*field.member).count() == 0)
+            check.*field.member = times.*field.member;
     });
-    if (!is_taken) return "unknown key \"" + std::string(key) + "\"" + suggestion(key, known);
+    if (needs_interval(check.kind) && check.interval.count() == 0) check.interval = check_interval;
+    return check;
+}
+
+std::string add_check(SectionCheck check, std::vector<SectionCheck>& to) {
+    auto& definition = check.definition;
+    definition.source = Source::unit;
+    definition.kind = kind_of(definition);
+    std::set<CheckKind> kinds;
+    each_field<CheckDefinition>([&]<class T>(const Field<CheckDefinition, T>& field) {
+        const auto kind = field.rule.kind.value_or(definition.kind);
+        if (!field.rule.missing.empty() && definition.*field.member != T{})
+            kinds.insert(runs_command(kind) ? CheckKind::script : kind);
+    });
+    if (kinds.size() != 1)
+        return "a check needs exactly one target, such as a URL, HOST:PORT or script=LINE";
+    if (!definition.tag.empty() && !check.repairs.empty())
+        return "a check with a tag is never critical, so it starts no repair";
+    auto fault = find_fault(with_times(definition, {}));
+    to.push_back(std::move(check));
+    return fault;
+}
+
+// Each URL or address is a check, with the settings of the line. Without those, the line is one.
+std::string take_table(const Words& words, std::vector<SectionCheck>& to) {
+    SectionCheck common;
+    std::string script;
+    std::string shell = "/bin/sh";
+    Words targets;
+    for (const auto& word : words) {
+        const auto value = word.substr(word.find('=') + 1);
+        std::string fault;
+        if (!is_setting(word))
+            targets.push_back(word);
+        else if (word.starts_with("script="))
+            script = value;
+        else if (word.starts_with("shell="))
+            shell = value;
+        else if (word.starts_with("repair=") && is_plain_name(value))
+            common.repairs.push_back(value);
+        else if (word.starts_with("repair="))
+            fault = "repair= must be restart or the name of a command";
+        else
+            fault = take_setting(word, common.definition, {"script", "shell", "repair"});
+        if (!fault.empty()) return fault;
+    }
+    if (!script.empty() && !common.definition.args.empty()) return "remove script= or args=";
+    if (!script.empty()) common.definition.args = {shell, "-c", script};
+    if (targets.empty()) return add_check(std::move(common), to);
+    for (const auto& target : targets) {
+        auto check = common;
+        const bool is_url = target.find("://") != std::string::npos;
+        auto& field = is_url ? check.definition.http : check.definition.tcp;
+        if (!std::exchange(field, target).empty()) return "a check has two targets";
+        if (auto fault = add_check(std::move(check), to); !fault.empty()) return fault;
+    }
+    return {};
+}
+
+// ---- the section
+
+// Calls visit(key, field) for each field that a file has. The section is in its unit already.
+template <class Visit>
+void each_entry(Visit visit) {
+    each_field<ServiceDefinition>([&](const auto& field) {
+        const auto& keys = field.keys;
+        if (keys.toml.empty() || keys.toml == "unit") return;
+        std::string key(keys.toml == "name" || keys.consul.empty() ? keys.toml : keys.consul);
+        if (key.front() >= 'a') key.front() = static_cast<char>(key.front() - 'a' + 'A');
+        visit(key, field);
+    });
+}
+
+std::string
+name_wrong_value(std::string_view key, const Written& written, const std::string& expected) {
     if (expected.empty()) return {};
     return std::string(key) + "= must be " + expected + ", found " +
            quote_unless_secret(expand_specifiers(written.value, written.unit));
 }
 
-std::string escape_specifiers(std::string_view text) {
-    std::string result;
-    for (const char c : text) result += c == '%' ? "%%" : std::string(1, c);
-    return result;
+// Returns an error message, or nothing.
+template <class T>
+std::string take_entry(std::string_view key, const Written& written, const FieldRule& rule, T& to) {
+    if constexpr (requires { take(written, rule, to); }) {
+        return name_wrong_value(key, written, take(written, rule, to));
+    } else {
+        const auto words = words_of(written);
+        if (!words) return std::string(key) + "= must be " + closed_quotes;
+        if (words->empty()) to = T();
+        const auto fault = words->empty() ? "" : take_table(*words, to);
+        return fault.empty() ? fault : std::string(key) + "=: " + fault;
+    }
 }
+
+// Sets the field of that name. Returns an error message, or nothing.
+std::string take(std::string_view key, const Written& written, Section& to) {
+    if (key == "Check") return take_entry(key, written, {}, to.checks);
+    if (key == "Repair") return name_wrong_value(key, written, take_repair(written, to.repairs));
+    if (key == "Weight") return take_entry(key, written, {}, to.service.weights);
+    Words known{"Check", "Repair", "Weight"};
+    std::optional<std::string> fault;
+    const auto take_into = [&](auto& noun) {
+        return [&](std::string_view name, const auto& field) {
+            known.emplace_back(name);
+            if (name == key) fault = take_entry(key, written, field.rule, noun.*field.member);
+        };
+    };
+    each_entry(take_into(to.service));
+    each_time(take_into(to.times));
+    if (fault) return *fault;
+    return "unknown key \"" + std::string(key) + "\"" +
+           suggestion(key, std::vector<std::string_view>(known.begin(), known.end()));
+}
+
+// Returns the values of a field, each for a word KEY=VALUE of its own.
+template <class T>
+Words list_values(const T& value) {
+    if constexpr (std::is_same_v<T, std::string>) {
+        return {value};
+    } else if constexpr (std::is_same_v<T, bool>) {
+        return {value ? "yes" : "no"};
+    } else if constexpr (std::is_integral_v<T>) {
+        return {std::to_string(value)};
+    } else if constexpr (std::is_same_v<T, std::chrono::milliseconds>) {
+        return {net::short_duration(value)};
+    } else if constexpr (std::is_same_v<T, std::optional<Health>>) {
+        return value ? Words{std::string(agent::format(*value))} : Words();
+    } else if constexpr (std::is_same_v<T, HeaderFields::value_type>) {
+        return {value.first + "=" + value.second};
+    } else {
+        Words values;
+        for (const auto& each : value) values.push_back(list_values(each).front());
+        return values;
+    }
+}
+
+// Adds the words for the fields that are not as `usual`.
+template <class Noun>
+std::string with_settings(std::string text, const Noun& noun, const Noun& usual) {
+    each_field<Noun>([&](const auto& field) {
+        if (field.keys.toml.empty() || noun.*field.member == usual.*field.member) return;
+        for (const auto& value : list_values(noun.*field.member))
+            text.append(text.empty() ? "" : " ")
+                .append(field.keys.toml)
+                .append("=" + to_word(value));
+    });
+    return text;
+}
+
+// `usual` has the id and the name that the check gets by itself. Release 0.5.0 reads a line that has
+// only a URL or an address.
+std::string write_check(const CheckDefinition& check, CheckDefinition usual) {
+    if (check.id.empty()) usual.id.clear();
+    if (check.name.empty()) usual.name.clear();
+    usual.interval = needs_interval(check.kind) ? check_interval : std::chrono::seconds();
+    std::string target;
+    if (check.kind == CheckKind::http && !is_setting(check.http)) {
+        target = to_word(usual.http = check.http);
+    } else if (check.kind == CheckKind::tcp && !is_setting(check.tcp)) {
+        target = to_word(usual.tcp = check.tcp);
+    } else if (check.args.size() == 3 && check.args[0] == "/bin/sh" && check.args[1] == "-c") {
+        usual.args = check.args;
+        target = "script=" + to_word(check.args[2]);
+    }
+    return with_settings(target, check, usual);
+}
+
+std::string to_value(const Weights& value) { return with_settings("", value, {}); }
 
 std::string to_value(const std::string& value) {
     const auto text = escape_specifiers(value);
@@ -182,8 +406,7 @@ std::string to_value(std::optional<std::uint16_t> value) {
 
 std::string to_value(const std::vector<std::string>& values) {
     std::string text;
-    for (const auto& value : values)
-        text += (text.empty() ? "" : " ") + quote_word(escape_specifiers(value));
+    for (const auto& value : values) text += (text.empty() ? "" : " ") + to_word(value);
     return text;
 }
 
@@ -233,12 +456,14 @@ std::string write_section(const ServiceDefinition& service) {
         if (!value.empty()) text.append(key).append("=").append(value).append("\n");
     };
     each_entry([&](std::string_view key, const auto& field) {
-        write(key, to_value(service.*field.member));
+        if constexpr (requires { to_value(service.*field.member); })
+            write(key, to_value(service.*field.member));
     });
-    for (const auto& check : service.checks)
-        write(
-            "Check",
-            quote_word(escape_specifiers(check.kind == CheckKind::http ? check.http : check.tcp)));
+    auto usual = service;
+    usual.checks.assign(service.checks.size(), {});
+    complete(usual);
+    for (std::size_t i = 0; i < service.checks.size(); ++i)
+        write("Check", write_check(service.checks[i], usual.checks[i]));
     return text;
 }
 
@@ -253,13 +478,45 @@ UnitDeclaration read_unit_files(std::string_view unit, const std::vector<UnitFil
     if (service.name.empty()) service.name = expand_specifiers("%p", unit);
     if (service.id.empty()) service.id = expand_specifiers("%N", unit);
     service.unit = unit;
+    for (const auto& check : section.checks)
+        service.checks.push_back(with_times(check.definition, section.times));
     mend_addresses(service);
     complete(service);
     if (auto fault = validate(service); !fault.empty())
         return {{}, std::string(unit) + ": " + fault};
     std::vector<RepairRule> repairs;
     for (auto& action : section.repairs) repairs.push_back({service.id, "", std::move(action)});
+    for (std::size_t i = 0; i < section.checks.size(); ++i)
+        for (const auto& action : section.checks[i].repairs)
+            repairs.push_back({service.id, service.checks[i].id, action});
     return {std::move(service), {}, std::move(repairs)};
+}
+
+std::string find_drain_remover(const std::vector<UnitFile>& files) {
+    bool had_drain = false;
+    std::string remover;
+    for (const auto& [path, text] : files) {
+        for (const auto& [section, key, value, number] : read_unit_lines(text)) {
+            if (section != "Service" || key != "ExecStop" || !value) continue;
+            if (value->empty() && had_drain && remover.empty()) remover = path;
+            if (value->find("roster drain ") == std::string::npos) continue;
+            had_drain = true;
+            remover.clear();
+        }
+    }
+    return remover;
+}
+
+std::string match_unit(const std::string& pattern,
+                       const std::string& unit,
+                       const std::vector<std::string>& aliases) {
+    const auto matches = [&](const std::string& name) {
+        return name == pattern || ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+    };
+    if (matches(unit)) return unit;
+    if (pattern.find_first_of("*?[") < pattern.find('@')) return {};
+    const auto alias = std::ranges::find_if(aliases, matches);
+    return alias == aliases.end() ? "" : *alias;
 }
 
 }  // namespace agent::config

@@ -57,11 +57,15 @@ std::string read_checks(const ServiceFlags& flags, std::vector<CheckDefinition>&
     auto wrong = read_duration("--interval", interval, common.interval);
     if (wrong.empty() && !flags.timeout.empty())
         wrong = read_duration("--timeout", flags.timeout, common.timeout);
+    if (wrong.empty() && !flags.start_period.empty())
+        wrong = read_duration("--start-period", flags.start_period, common.start_period);
     if (flags.uses_tls && flags.targets.tcp.empty() && flags.targets.grpc.empty())
         return "--check-tls needs --check-tcp or --check-grpc";
     checks = list_probes(flags, common);
     if (checks.empty() && !(flags.interval.empty() && flags.timeout.empty()))
         return "--interval and --timeout need --check-http or another check that the agent runs";
+    if (checks.empty() && !flags.start_period.empty())
+        return "--start-period needs --check-http or another check that the agent runs";
     const auto of_command = checks.size() - 1;
     if (const auto& alias = flags.check_alias; !alias.empty()) {
         const auto at = alias.rfind('@');
@@ -134,6 +138,10 @@ void add_check_flags(CLI::App& command, ServiceFlags& flags) {
         "DURATION",
         flags.timeout,
         "The time limit of a check (default: 10s, and 30s for a command)");
+    add("--start-period",
+        "DURATION",
+        flags.start_period,
+        "The time in which failures of a new check do not count, until it has passed once");
 }
 
 }  // namespace
@@ -169,6 +177,12 @@ CLI::Option* add_service_flags(CLI::App& command, ServiceFlags& flags) {
                     "How many instances should be in service, on all hosts together")
         ->type_name("COUNT")
         ->transform(whole_number(0, 65535));
+    command
+        .add_option("--weight",
+                    service.weights.passing,
+                    "The instance's share of the clients, relative to other instances (default: 1)")
+        ->type_name("WEIGHT")
+        ->transform(whole_number(1, 65535));
     command.add_flag("--ephemeral",
                      service.ephemeral,
                      "Deregister the instance when its port has been closed for 10s");

@@ -30,6 +30,7 @@ struct ServiceFlags {
     bool uses_h2c = false;
     std::string interval;
     std::string timeout;
+    std::string start_period;
 };
 
 // Returns the option --name.

@@ -1,5 +1,7 @@
 #include "agent/base/config/unit_file.hpp"
 
+#include "agent/base/config/file.hpp"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -137,6 +139,110 @@ TEST(UnitFile, any_text_reads_back_from_what_is_written) {
         ASSERT_TRUE(again.service) << text << ": " << again.fault;
         EXPECT_EQ(*again.service, service);
     }
+}
+
+TEST(UnitFile, takes_what_a_file_takes) {
+    const auto declared = read("web.service", R"([X-Roster]
+Weight=5 warning=2
+Zone=a
+Region=eu
+EnableTagOverride=yes
+Ports=admin port=9000
+Ports=name=http port=80 default=yes
+TaggedAddresses=wan address=192.0.2.7 port=80
+Timeout=3s
+Check=http://localhost/?a=b interval=2s start_period=30s header=Host=shop expected_status=200 \
+      expected_status=204 fall=3 initial_status=passing repair=restart
+Check=script="test -e /run/%N" tag=primary timeout=1s
+Check=h2ping=localhost:80 h2ping_use_tls=no id=ping
+Check=ttl=1m
+)");
+    const auto file = agent::config::parse_services_file(R"([[service]]
+name = "web"
+unit = "web.service"
+weights = { passing = 5, warning = 2 }
+zone = "a"
+region = "eu"
+enable_tag_override = true
+ports = [{ name = "admin", port = 9000 }, { name = "http", port = 80, default = true }]
+tagged_addresses = { wan = { address = "192.0.2.7", port = 80 } }
+[[service.check]]
+http = "http://localhost/?a=b"
+interval = "2s"
+timeout = "3s"
+start_period = "30s"
+header = { Host = "shop" }
+expected_status = [200, 204]
+fall = 3
+initial_status = "passing"
+[[service.check]]
+script = "test -e /run/web"
+tag = "primary"
+interval = "10s"
+timeout = "1s"
+[[service.check]]
+h2ping = "localhost:80"
+h2ping_use_tls = false
+id = "ping"
+interval = "10s"
+timeout = "3s"
+[[service.check]]
+ttl = "1m"
+timeout = "3s"
+)",
+                                                         "web.toml");
+    auto expected = std::get<agent::config::ServicesFile>(file).services.at(0);
+    for (auto& check : expected.checks) check.source = agent::Source::unit;
+
+    ASSERT_TRUE(declared.service) << declared.fault;
+    EXPECT_EQ(*declared.service, expected);
+    ASSERT_EQ(declared.repairs.size(), 1U);
+    EXPECT_EQ(declared.repairs[0].check, "service:web:1");
+    const auto again = read("web.service", agent::config::write_section(expected));
+    ASSERT_TRUE(again.service) << again.fault;
+    EXPECT_EQ(again.service->checks, expected.checks);
+    EXPECT_EQ(again.service->weights, expected.weights);
+}
+
+TEST(UnitFile, a_wrong_check_is_a_fault_that_shows_no_value) {
+    for (const std::string words : {"interval=2s",
+                                    "localhost:80 intervall=2s",
+                                    "localhost:80 interval=secret",
+                                    "localhost:80 interval=0s",
+                                    "localhost:80 http=http://secret/",
+                                    "localhost:80 tcp=secret:81",
+                                    "http://localhost/ header=secret",
+                                    "script=secret args=secret",
+                                    "ttl=1s interval=1s",
+                                    "localhost:80 fall=-1",
+                                    "localhost:80 =secret",
+                                    "localhost:80 tag=a repair=restart",
+                                    "script=\"secret"}) {
+        const auto fault = read("web.service", "[X-Roster]\nCheck=" + words).fault;
+
+        EXPECT_TRUE(fault.starts_with("/etc/x.conf:2: Check=")) << words << ": " << fault;
+        EXPECT_THAT(fault, testing::Not(HasSubstr("secret")));
+    }
+}
+
+TEST(UnitFile, an_alias_matches_by_its_name_and_not_by_a_wildcard) {
+    using agent::config::match_unit;
+
+    EXPECT_EQ(match_unit("mysql.service", "mariadb.service", {"mysql.service"}), "mysql.service");
+    EXPECT_EQ(match_unit("m*.service", "mariadb.service", {"mysql.service"}), "mariadb.service");
+    EXPECT_EQ(match_unit("my*.service", "mariadb.service", {"mysql.service"}), "");
+    EXPECT_EQ(match_unit("my@*.service", "maria@1.service", {"my@1.service"}), "my@1.service");
+}
+
+TEST(UnitFile, names_the_file_that_removes_the_drain) {
+    using agent::config::find_drain_remover;
+    const agent::config::UnitFile drain{
+        "a", "[Service]\nExecStop=\nExecStop=-+/usr/bin/roster drain --unit %n\n"};
+    const agent::config::UnitFile other{"b", "[Service]\nExecStop=\nExecStop=/bin/stop\n"};
+
+    EXPECT_EQ(find_drain_remover({drain, other}), "b");
+    EXPECT_EQ(find_drain_remover({other, drain}), "");
+    EXPECT_EQ(find_drain_remover({drain, other, drain}), "");
 }
 
 TEST(UnitFile, nonsense_is_a_fault_with_its_place) {
