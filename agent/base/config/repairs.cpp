@@ -1,7 +1,8 @@
 #include "agent/base/config/repairs.hpp"
 
+#include "agent/base/config/unit_file.hpp"
+
 #include <algorithm>
-#include <fnmatch.h>
 #include <map>
 #include <utility>
 
@@ -69,15 +70,17 @@ std::vector<Repairable> list_repairables(const ServicesFile& declared) {
     return all;
 }
 
-bool allows_restart(const ServicesFile& declared, const std::string& unit) {
+bool allows_restart(const ServicesFile& declared,
+                    const std::string& unit,
+                    const std::vector<std::string>& aliases) {
     for (const auto& service : declared.services) {
-        if (service.unit.empty() || ::fnmatch(service.unit.c_str(), unit.c_str(), 0) != 0) continue;
+        if (service.unit.empty() || match_unit(service.unit, unit, aliases).empty()) continue;
         const auto found = find_repairable(service, service, declared.repairs);
         if (found && has_restart(*found)) return true;
     }
     const auto others = list_repairables(declared);
     return std::any_of(others.begin(), others.end(), [&](const Repairable& one) {
-        return one.unit == unit && has_restart(one);
+        return (one.unit == unit || std::ranges::count(aliases, one.unit) > 0) && has_restart(one);
     });
 }
 

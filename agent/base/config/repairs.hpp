@@ -37,6 +37,8 @@ std::optional<Repairable> find_repairable(const ServiceDefinition& declared,
 // Leaves out the services with `unit`: those exist once for each unit that matches.
 std::vector<Repairable> list_repairables(const ServicesFile& declared);
 
-bool allows_restart(const ServicesFile& declared, const std::string& unit);
+bool allows_restart(const ServicesFile& declared,
+                    const std::string& unit,
+                    const std::vector<std::string>& aliases = {});
 
 }  // namespace agent::config

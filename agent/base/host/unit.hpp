@@ -25,6 +25,7 @@ struct Unit {
     bool awaits_restart = false;     // its process has ended, and RestartSec= runs
     bool may_restart = false;        // it has just ended; systemd has not yet said what follows
     std::uint64_t started_us = 0;    // when its last start began, by the monotonic clock
+    std::vector<std::string> aliases = {};  // its other names: "mysql.service"
 };
 
 struct UnitReports {

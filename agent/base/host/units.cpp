@@ -79,11 +79,11 @@ void read_file(::sd_bus_message* in, std::vector<std::string>& to) {
     if (!file.empty()) to.insert(to.begin(), file);
 }
 
-void read_files(::sd_bus_message* in, std::vector<std::string>& to) {
+void read_texts(::sd_bus_message* in, std::vector<std::string>& to) {
     ::sd_bus_message_enter_container(in, SD_BUS_TYPE_VARIANT, "as");
     ::sd_bus_message_enter_container(in, SD_BUS_TYPE_ARRAY, "s");
-    const char* file = nullptr;
-    while (::sd_bus_message_read(in, "s", &file) > 0) to.emplace_back(file);
+    const char* text = nullptr;
+    while (::sd_bus_message_read(in, "s", &text) > 0) to.emplace_back(text);
     ::sd_bus_message_exit_container(in);
     ::sd_bus_message_exit_container(in);
 }
@@ -110,6 +110,8 @@ void read_properties(::sd_bus_message* in, Unit& unit) {
         const std::string_view name = key;
         if (name == "Id")
             read_text(in, unit.name);
+        else if (name == "Names")
+            read_texts(in, unit.aliases);
         else if (name == "ActiveState")
             read_text(in, unit.active_state);
         else if (name == "SubState")
@@ -131,7 +133,7 @@ void read_properties(::sd_bus_message* in, Unit& unit) {
         else if (name == "FragmentPath")
             read_file(in, unit.files);
         else if (name == "DropInPaths")
-            read_files(in, unit.files);
+            read_texts(in, unit.files);
         else
             ::sd_bus_message_skip(in, "v");
         ::sd_bus_message_exit_container(in);
@@ -291,6 +293,7 @@ struct LinuxUnits final : Units {
         }
         Unit unit;
         read_properties(answer, unit);
+        std::erase(unit.aliases, unit.name);
         if (!unit.name.empty()) known.take_answer(std::move(unit));
     }
 

@@ -30,6 +30,7 @@ DeclaredServices::DeclaredServices(boost::asio::io_context& io,
                                    registry::Registrar& registrar,
                                    DeclaredServicesOptions options)
     : io_(io),
+      network_(network),
       registrar_(registrar),
       options_(std::move(options)),
       directory_(
@@ -170,12 +171,29 @@ void DeclaredServices::check_unit_repairs() {
         if (!before.contains(fault)) coord::logger("agent").warn("a repair cannot run: {}", fault);
 }
 
+void DeclaredServices::tell_starts(const UnitOrders& orders) {
+    using Clock = std::chrono::steady_clock;
+    if (!options_.started) return;
+    for (const auto& [id, started_us] : orders.started)
+        options_.started(id, Clock::time_point(std::chrono::microseconds(started_us)));
+    std::optional<std::set<std::uint16_t>> open;
+    for (const auto& service : orders.to_register) {
+        if (orders.started.contains(service.id)) continue;
+        const auto known = registrar_.services().get(service.id);
+        if (known && (known->source == Source::config ||
+                      (known->source == Source::unit && known->definition.port == service.port)))
+            continue;
+        if (!open) {
+            auto ports = network_.open_ports();
+            open = ports ? std::move(*ports) : std::set<std::uint16_t>();
+        }
+        if (!open->contains(service.port)) options_.started(service.id, Clock::now());
+    }
+}
+
 void DeclaredServices::carry_out(const UnitOrders& orders) {
     check_unit_repairs();
-    for (const auto& [id, started_us] : orders.started) {
-        const std::chrono::microseconds since(started_us);
-        if (options_.started) options_.started(id, std::chrono::steady_clock::time_point(since));
-    }
+    tell_starts(orders);
     // Without logind, the registrar does not know of a shutdown.
     const std::string otherwise = units_.is_shutting_down() ? "its host was shut down" : "";
     for (const auto& id : orders.to_deregister) {

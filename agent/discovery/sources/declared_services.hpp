@@ -31,7 +31,8 @@ struct DeclaredServicesOptions {
     config::Scripts scripts = config::Scripts::allowed;
     // Called with the state of a unit that is a check.
     std::function<void(const std::string& check_id, const CheckStatus& status)> reported;
-    // Called when the unit of a service has become active, before its check passes.
+    // Called when the unit of a service has become active, before its check passes. Also when a unit
+    // that runs gets a service, or another port, and does not listen there yet.
     std::function<void(const std::string& id, std::chrono::steady_clock::time_point since)>
         started = {};
 };
@@ -75,10 +76,12 @@ private:
     config::ServicesFile take_declarations();
     [[nodiscard]] std::string find_repair_faults() const;
     void check_unit_repairs();
+    void tell_starts(const UnitOrders& orders);
     void carry_out(const UnitOrders& orders);
     coord::Task<void> register_unit(ServiceDefinition service);
 
     boost::asio::io_context& io_;
+    const host::Network& network_;
     registry::Registrar& registrar_;
     const DeclaredServicesOptions options_;
     config::ServicesFile configured_;              // by roster.toml

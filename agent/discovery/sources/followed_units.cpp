@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <fnmatch.h>
 #include <utility>
 
 namespace agent::sources {
@@ -37,17 +36,32 @@ std::string describe(const host::Unit& unit) {
     return text;
 }
 
-// Returns the service that a rule declares for one of its units.
-ServiceDefinition instantiate(ServiceDefinition service, const std::string& unit) {
+// Returns the service that a rule declares for the unit, if any. Its texts have the name that the
+// rule uses for the unit.
+std::optional<ServiceDefinition> instantiate(const ServiceDefinition& rule,
+                                             const host::Unit& unit) {
+    const auto name = config::match_unit(rule.unit, unit.name, unit.aliases);
+    if (name.empty()) return std::nullopt;
+    auto service = rule;
     const auto is_default = service.id == config::expand_specifiers("%N", service.unit);
-    service.id = config::expand_specifiers(is_default ? "%N" : service.id, unit);
-    service.name = config::expand_specifiers(service.name, unit);
-    for (auto& tag : service.tags) tag = config::expand_specifiers(tag, unit);
-    for (auto& [key, value] : service.meta) value = config::expand_specifiers(value, unit);
+    service.id = config::expand_specifiers(is_default ? "%N" : service.id, name);
+    service.name = config::expand_specifiers(service.name, name);
+    for (auto& tag : service.tags) tag = config::expand_specifiers(tag, name);
+    for (auto& [key, value] : service.meta) value = config::expand_specifiers(value, name);
     // Each instance of a template needs its own checks.
     for (auto& check : service.checks) check.id.clear();
-    service.unit = unit;
+    service.unit = unit.name;
     return service;
+}
+
+bool is_of_empty_section(const ServiceDefinition& service) {
+    return service == config::read_unit_files(service.unit, {{"", "[X-Roster]"}}).service;
+}
+
+std::vector<std::string> names_of(const host::Unit& unit) {
+    auto names = unit.aliases;
+    names.push_back(unit.name);
+    return names;
 }
 
 CheckDefinition check_of(const std::string& service_id, const std::string& unit) {
@@ -69,6 +83,7 @@ bool starts_container(const host::Unit& unit) {
            (program.starts_with("docker") || program.starts_with("podman") || program == "nerdctl");
 }
 
+constexpr std::size_t last_ports_max = 1000;
 constexpr int looks_before_complaint = 10;
 constexpr int container_looks_before_complaint = 60;  // about a minute
 
@@ -76,6 +91,10 @@ std::string join(const std::set<std::uint16_t>& ports) {
     std::string text;
     for (const auto port : ports) text += (text.empty() ? "" : ", ") + std::to_string(port);
     return text;
+}
+
+std::string advise_port(const std::string& unit) {
+    return "; set the port in its file, or with 'roster register --unit " + unit + " --port PORT'";
 }
 
 }  // namespace
@@ -87,6 +106,7 @@ void FollowedUnits::restore(const ServiceDefinition& service) {
     followed.ids.insert(service.id);
     followed.restored.insert(service.id);
     followed.port = service.port;
+    remember_port(service.unit, service.port);
     followed.failure = "its unit " + service.unit + " ended while its agent was not running";
     followed.open_ports.insert(service.port);
     owners_[service.id] = service.unit;
@@ -119,6 +139,7 @@ void FollowedUnits::load(const host::Unit& unit, config::UnitDeclaration declare
     auto& followed = units_[unit.name];
     followed.repairs = std::move(declared.repairs);
     followed.refusal = declared.fault;
+    followed.drain_remover = std::move(declared.drain_remover);
     if (declared.fault.empty())
         followed.declared = std::move(declared.service);
     else
@@ -139,6 +160,9 @@ void FollowedUnits::change(const host::Unit& unit) {
         followed.failure = "its unit " + unit.name + " failed: " + unit.result;
     if (was_active && (!is_active(unit) || is_other_run)) {
         // The next process may listen on another port.
+        if (followed.needs_ports) remember_port(unit.name, followed.port);
+        followed.has_settled = false;
+        followed.doubt.clear();
         followed.registered.clear();
         followed.ports.clear();
         followed.open_ports.clear();
@@ -155,13 +179,19 @@ void FollowedUnits::change(const host::Unit& unit) {
     refresh(unit.name);
     if (!is_news || !is_active(unit) || (was_active && !is_other_run)) return;
     for (const auto& id : followed.ids) orders_.started[id] = unit.started_us;
-    if (const auto checked = checked_.find(unit.name); checked != checked_.end())
-        for (const auto& id : checked->second) orders_.started[id] = unit.started_us;
+    for (const auto& name : names_of(unit)) {
+        if (const auto checked = checked_.find(name); checked != checked_.end())
+            for (const auto& id : checked->second) orders_.started[id] = unit.started_us;
+    }
 }
 
 void FollowedUnits::unload(const std::string& name) {
-    units_[name].unit.reset();
+    auto& followed = units_[name];
+    if (followed.needs_ports) remember_port(name, followed.port);
+    const auto unit = std::exchange(followed.unit, std::nullopt);
     refresh(name);
+    if (unit)
+        for (const auto& alias : unit->aliases) refresh_checks(alias);
     if (!held_.contains(name)) units_.erase(name);
 }
 
@@ -192,22 +222,52 @@ bool FollowedUnits::take_ports(const std::string& name, const std::set<std::uint
     if (found == units_.end() || !is_active(found->second.unit)) return true;
     auto& followed = found->second;
     // A program may open several ports, one after the other.
-    const bool is_settled = !ports.empty() && ports == followed.ports;
+    const bool is_settled = ports == followed.ports && (!ports.empty() || followed.has_settled);
     followed.ports = ports;
-    const auto set_port = "set it with 'roster register --unit " + name + " --port PORT'";
-    if (++followed.looks == looks_before_complaint && ports.empty()) {
-        followed.no_port = name + " is not registered: it listens on no port; " + set_port;
+    if (followed.looks < looks_before_complaint && ++followed.looks == looks_before_complaint &&
+        ports.empty() && !followed.has_settled) {
+        followed.no_port = name + " is not registered: it listens on no port" + advise_port(name);
         complain(followed, followed.no_port);
     }
     if (!is_settled) return false;
-    followed.port = ports.size() == 1 ? *ports.begin() : 0;
-    if (followed.port == 0) {
-        followed.no_port =
-            name + " is not registered: it listens on the ports " + join(ports) + "; " + set_port;
-        complain(followed, followed.no_port);
-    }
+    choose_port(name, followed);
     refresh(name);
     return true;
+}
+
+bool FollowedUnits::needs_ports(const std::string& name) const {
+    const auto found = units_.find(name);
+    return found != units_.end() && is_active(found->second.unit) && found->second.needs_ports;
+}
+
+// A program that stops or reloads may close its ports in any order, so the one that is left proves
+// nothing.
+void FollowedUnits::choose_port(const std::string& name, Followed& followed) {
+    auto others = followed.ports;
+    const auto last = last_ports_.find(name);
+    if (last != last_ports_.end() && others.contains(last->second))
+        followed.port = last->second;
+    else if (!followed.has_settled)
+        followed.port = others.size() == 1 ? *others.begin() : 0;
+    followed.has_settled = true;
+    const bool is_open = others.erase(followed.port) > 0;
+    followed.doubt.clear();
+    if (others.empty()) return;
+    if (followed.port == 0) {
+        followed.no_port = name + " is not registered: it listens on the ports " + join(others) +
+                           advise_port(name);
+        return complain(followed, followed.no_port);
+    }
+    followed.doubt = name + " keeps the port " + std::to_string(followed.port) + ", but " +
+                     (is_open ? "also" : "now") + " listens on " + join(others) + advise_port(name);
+    complain(followed, followed.doubt);
+}
+
+void FollowedUnits::remember_port(const std::string& name, std::uint16_t port) {
+    if (port == 0) return;
+    if (last_ports_.size() >= last_ports_max && !last_ports_.contains(name))
+        last_ports_.erase(last_ports_.begin());
+    last_ports_[name] = port;
 }
 
 bool FollowedUnits::take_open_ports(const std::string& name, const std::set<std::uint16_t>& ports) {
@@ -248,19 +308,26 @@ void FollowedUnits::refresh(const std::string& name) {
         withdraw(followed, kept);
     }
     refresh_checks(name);
+    if (followed.unit)
+        for (const auto& alias : followed.unit->aliases) refresh_checks(alias);
 }
 
 void FollowedUnits::refresh_checks(const std::string& name) {
     const auto checks = checks_.find(name);
-    const auto found = units_.find(name);
-    const bool is_known = is_listed_ || (found != units_.end() && found->second.unit);
-    if (checks == checks_.end() || !is_known) return;
-    for (const auto& id : checks->second) orders_.statuses[id] = status_of(name);
+    if (checks == checks_.end()) return;
+    const auto* unit = find(name);
+    if (unit == nullptr && !is_listed_) return;
+    for (const auto& id : checks->second)
+        orders_.statuses[id] = status_of(unit == nullptr ? name : unit->name);
 }
 
 const host::Unit* FollowedUnits::find(const std::string& name) const {
     const auto found = units_.find(name);
-    return found == units_.end() || !found->second.unit ? nullptr : &*found->second.unit;
+    if (found != units_.end() && found->second.unit) return &*found->second.unit;
+    for (const auto& [id, followed] : units_)
+        if (followed.unit && std::ranges::count(followed.unit->aliases, name) > 0)
+            return &*followed.unit;
+    return nullptr;
 }
 
 std::vector<config::Repairable>
@@ -277,8 +344,8 @@ FollowedUnits::list_repairables(const std::vector<config::RepairRule>& repairs) 
             add(*followed.declared, *followed.declared, followed.repairs);
         if (repairs.empty()) continue;
         for (const auto& rule : rules_)
-            if (::fnmatch(rule.unit.c_str(), name.c_str(), 0) == 0)
-                add(rule, instantiate(rule, name), repairs);
+            if (auto service = instantiate(rule, *followed.unit))
+                add(rule, std::move(*service), repairs);
     }
     return all;
 }
@@ -297,11 +364,15 @@ CheckStatus FollowedUnits::status_of(const std::string& name) const {
 std::vector<ServiceDefinition> FollowedUnits::services_of(const std::string& name,
                                                           const Followed& followed) const {
     std::vector<ServiceDefinition> services;
-    if (followed.declared) services.push_back(*followed.declared);
-    for (const auto& rule : rules_) {
-        if (::fnmatch(rule.unit.c_str(), name.c_str(), 0) == 0)
-            services.push_back(instantiate(rule, name));
-    }
+    if (!followed.unit) return services;
+    for (const auto& rule : rules_)
+        if (auto service = instantiate(rule, *followed.unit))
+            services.push_back(std::move(*service));
+    // An empty section gives way to a file: `roster register --unit` may have come first.
+    const auto& own = followed.declared;
+    if (own && (std::ranges::count(services, own->id, &ServiceDefinition::id) == 0 ||
+                !is_of_empty_section(*own)))
+        services.insert(services.begin(), *own);
     for (auto& service : services) service.checks.push_back(check_of(service.id, name));
     return services;
 }
@@ -313,7 +384,7 @@ void FollowedUnits::offer(const std::string& name, Followed& followed) {
     followed.lacks_port = false;
     followed.lacks_container = false;
     const bool awaits_container = starts_container(*followed.unit);
-    bool has_any_port = false;  // the service uses the port on which the unit listens
+    const bool needed_ports = std::exchange(followed.needs_ports, false);
     for (auto& service : services_of(name, followed)) {
         const auto [owner, is_new] = owners_.emplace(service.id, name);
         if (owner->second != name || !ids.insert(service.id).second) {
@@ -322,7 +393,7 @@ void FollowedUnits::offer(const std::string& name, Followed& followed) {
             complain(followed, followed.clash);
             continue;
         }
-        has_any_port = has_any_port || service.port == 0;
+        followed.needs_ports = followed.needs_ports || service.port == 0;
         if (service.port == 0) service.port = followed.port;
         const auto other = offerer_of(service, name);
         if (!other.empty()) {
@@ -339,7 +410,8 @@ void FollowedUnits::offer(const std::string& name, Followed& followed) {
             complete.push_back(std::move(service));
     }
     if (followed.lacks_container) orders_.without_container.insert(name);
-    if (has_any_port && followed.looks == 0) orders_.without_port.insert(name);
+    if (followed.needs_ports && (followed.looks == 0 || !needed_ports))
+        orders_.without_port.insert(name);
     withdraw(followed, ids);
     followed.ids.merge(ids);
     if (complete == followed.registered) return;
@@ -390,6 +462,12 @@ Problems FollowedUnits::problems() const {
         add("unit_refused", followed.refusal, is_active(followed.unit));
         if (!is_active(followed.unit)) continue;
         add("unit_id_taken", followed.clash, true);
+        if (followed.needs_ports) add("unit_port_doubtful", followed.doubt, false);
+        if (!followed.ids.empty() && !followed.drain_remover.empty())
+            add("unit_without_drain",
+                entry.first + " will stop without a drain: the empty ExecStop= in " +
+                    followed.drain_remover + " removes it",
+                false);
         if (followed.lacks_port || followed.lacks_container)
             add("unit_without_port",
                 followed.no_port,

@@ -8,7 +8,8 @@
 //          has failed, its systemd check is critical and says why. It is deregistered when the unit
 //          is gone, or inactive and not about to start. An id belongs to one unit. A unit with
 //          `docker run` is active even while it pulls the image, so its service is not registered
-//          before its port is open.
+//          before its port is open. A port that was found stays for as long as the unit runs, and
+//          is preferred in its next run. Rules and checks may name a unit by an alias.
 
 #include "agent/base/config/repairs.hpp"
 #include "agent/base/config/unit_file.hpp"
@@ -53,7 +54,7 @@ public:
     void unload(const std::string& name);
     // While repair restarts a unit, its services stay, although it is inactive or gone for a moment.
     void hold(const std::string& name, bool is_held);
-    // As last reported; null: not loaded.
+    // As last reported, by any of its names; null: not loaded.
     [[nodiscard]] const host::Unit* find(const std::string& name) const;
     // The services of loaded units that may be repaired, also those that are not registered.
     // `repairs` are those of the rules.
@@ -61,8 +62,10 @@ public:
     list_repairables(const std::vector<config::RepairRule>& repairs) const;
     // Call it when all existing units have been loaded.
     void listed();
-    // Takes the ports on which the unit listens now. Returns false if they must be looked up again.
+    // Takes the ports on which the unit listens now. Returns false if they must soon be looked up
+    // again. After that, call it whenever they may have changed, as long as needs_ports().
     bool take_ports(const std::string& name, const std::set<std::uint16_t>& ports);
+    [[nodiscard]] bool needs_ports(const std::string& name) const;
     // The same for a unit with a container. Takes all ports that are open on this host.
     bool take_open_ports(const std::string& name, const std::set<std::uint16_t>& ports);
 
@@ -79,12 +82,16 @@ private:
         std::set<std::string>
             restored;  // those of them whose declaration was not seen since the start
         std::uint32_t failures = 0;
-        std::string failure;    // since it was last active; empty: it has not failed
-        std::string complaint;  // the last one
-        std::string refusal;    // why its files are not in use
-        std::string clash;      // why it cannot have an id
-        std::string no_port;    // why its port is not known
+        std::string failure;        // since it was last active; empty: it has not failed
+        std::string complaint;      // the last one
+        std::string refusal;        // why its files are not in use
+        std::string clash;          // why it cannot have an id
+        std::string no_port;        // why its port is not known
+        std::string doubt;          // why the port that was found may be the wrong one
+        std::string drain_remover;  // the file that removes the drain from its ExecStop=
 
+        bool needs_ports = false;       // a service has the port on which the unit listens
+        bool has_settled = false;       // its ports, since it became active
         bool lacks_port = false;        // of a service
         std::uint16_t port = 0;         // as found
         std::set<std::uint16_t> ports;  // as last seen
@@ -96,6 +103,8 @@ private:
 
     void refresh(const std::string& name);
     void refresh_checks(const std::string& name);
+    void choose_port(const std::string& name, Followed& followed);
+    void remember_port(const std::string& name, std::uint16_t port);
     [[nodiscard]] CheckStatus status_of(const std::string& name) const;
     void offer(const std::string& name, Followed& followed);
     // Another unit that is registered with the service's address and port; empty: none.
@@ -114,6 +123,7 @@ private:
     std::map<std::string, std::set<std::string>> checks_;   // ids by unit
     std::map<std::string, std::set<std::string>> checked_;  // ids of their services, by unit
     std::map<std::string, std::string> owners_;             // units by service id
+    std::map<std::string, std::uint16_t> last_ports_;       // by unit: as found in its last run
     std::multiset<std::string> held_;                       // units
     bool is_id_free_ = false;                               // since the last orders
     UnitOrders orders_;

@@ -3,6 +3,7 @@
 #include "agent/discovery/sources/systemd_units.hpp"
 
 #include "coord/base/log.hpp"
+#include "coord/base/tick.hpp"
 
 #include <algorithm>
 #include <fstream>
@@ -14,6 +15,7 @@ namespace {
 namespace asio = boost::asio;
 
 constexpr std::size_t file_bytes_max = std::size_t{64} << 10U;
+constexpr std::chrono::seconds settled_ports_pause{2};
 
 // systemd has read the file before. A file that we cannot read declares nothing.
 std::string read_file(const std::string& path) {
@@ -79,7 +81,9 @@ void SystemdUnits::load(const host::Unit& unit) {
     }
     std::vector<config::UnitFile> files;
     for (const auto& path : unit.files) files.push_back({path, read_file(path)});
-    followed_.load(unit, config::read_unit_files(unit.name, files));
+    auto declared = config::read_unit_files(unit.name, files);
+    declared.drain_remover = config::find_drain_remover(files);
+    followed_.load(unit, std::move(declared));
 }
 
 void SystemdUnits::carry_out() {
@@ -87,6 +91,7 @@ void SystemdUnits::carry_out() {
     for (const auto& complaint : orders.complaints)
         coord::logger("agent.units").warn("{}", complaint);
     for (const auto& unit : orders.without_port) {
+        with_port_.erase(unit);
         if (!without_port_.emplace(unit, std::string()).second) continue;
         units_->look_at(unit);  // Reports do not include the control group.
         backoff_.reset();
@@ -101,16 +106,32 @@ void SystemdUnits::carry_out() {
 }
 
 void SystemdUnits::look_for_ports() {
+    std::erase_if(with_port_,
+                  [this](const auto& unit) { return !followed_.needs_ports(unit.first); });
+    if (!with_port_.empty()) {
+        auto listeners = network_.list_listeners(host::Transport::tcp);
+        if (listeners && *listeners != listeners_) {
+            listeners_ = std::move(*listeners);
+            without_port_.merge(with_port_);
+            backoff_.reset();
+        }
+    }
     std::erase_if(without_port_, [this](const auto& unit) {
-        return !unit.second.empty() &&
-               followed_.take_ports(unit.first, network_.listening_ports(unit.second));
+        const bool has_settled =
+            !unit.second.empty() &&
+            followed_.take_ports(unit.first, network_.listening_ports(unit.second));
+        if (has_settled) with_port_.insert(unit);
+        return has_settled;
     });
     if (!without_container_.empty()) {
         std::erase_if(without_container_, [this, ports = network_.open_ports()](const auto& unit) {
             return ports && followed_.take_open_ports(unit, *ports);
         });
     }
-    if (!without_port_.empty() || !without_container_.empty()) looking_.wake_after(backoff_.next());
+    if (!without_port_.empty() || !without_container_.empty())
+        looking_.wake_after(backoff_.next());
+    else if (!with_port_.empty())
+        looking_.wake_at(coord::next_tick(settled_ports_pause, std::chrono::steady_clock::now()));
     carry_out();
 }
 

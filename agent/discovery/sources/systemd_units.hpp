@@ -56,7 +56,9 @@ private:
     FollowedUnits followed_;
     const std::unique_ptr<host::Units> units_;
     std::map<std::string, std::string> without_port_;  // units, and their control groups
-    std::set<std::string> without_container_;          // units whose container opens no port yet
+    std::map<std::string, std::string> with_port_;     // the same: their ports have settled
+    std::vector<host::Listener> listeners_;    // of the host, when those were last looked at
+    std::set<std::string> without_container_;  // units whose container opens no port yet
     // Between looks for ports.
     coord::Backoff backoff_{std::chrono::milliseconds(25), std::chrono::seconds(1)};
     coord::Loop looking_;

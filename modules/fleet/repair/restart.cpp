@@ -61,7 +61,7 @@ bool does_unit_allow(const std::vector<std::string>& paths,
 
 // Empty if systemd does not answer.
 coord::Task<Properties> show_unit(boost::asio::io_context& io, const std::string& unit) {
-    const std::string wanted = "--property=Id,ActiveState,Transient,FragmentPath,DropInPaths";
+    const std::string wanted = "--property=Id,Names,ActiveState,Transient,FragmentPath,DropInPaths";
     host::ChildProcess systemctl(io,
                                  {.args = {"systemctl", "show", wanted, "--", unit},
                                   .capture = true,
@@ -85,15 +85,19 @@ tell_systemd(boost::asio::io_context& io, const char* verb, const std::string& u
 }
 
 coord::Task<coord::Fallible>
-restart_unit(boost::asio::io_context& io, const fs::path& config, const std::string& unit) {
-    if (!is_unit_name(unit)) co_return coord::failure("that is not the name of a service unit");
-    auto shown = co_await show_unit(io, unit);
-    if (shown["Id"] != unit) co_return coord::failure("systemd has no unit of this name");
+restart_unit(boost::asio::io_context& io, const fs::path& config, const std::string& name) {
+    if (!is_unit_name(name)) co_return coord::failure("that is not the name of a service unit");
+    auto shown = co_await show_unit(io, name);
+    const auto unit = shown["Id"];
+    const auto names = config::split_words(shown["Names"]).value_or(std::vector<std::string>());
+    if (unit != name && std::ranges::count(names, name) == 0)
+        co_return coord::failure("systemd has no unit of this name");
     auto files = config::split_words(shown["DropInPaths"]);
     if (!files || shown["FragmentPath"].empty())
         co_return coord::failure("cannot find the files of " + unit);
     files->insert(files->begin(), shown["FragmentPath"]);
-    if (auto allowed = check_restart(config, unit, *files); allowed.failed()) co_return allowed;
+    if (auto allowed = check_restart(config, unit, *files, names); allowed.failed())
+        co_return allowed;
     const auto state = shown["ActiveState"];
     if (state == "active") co_return co_await tell_systemd(io, "try-restart", unit);
     if (state != "failed") co_return coord::failure(unit + " is " + state);
@@ -114,7 +118,8 @@ bool is_unit_name(std::string_view text) {
 
 coord::Fallible check_restart(const fs::path& config,
                               const std::string& unit,
-                              const std::vector<std::string>& unit_files) {
+                              const std::vector<std::string>& unit_files,
+                              const std::vector<std::string>& aliases) {
     const auto trusted = host::read_trusted_config(config);
     if (!trusted.value) return coord::failure(trusted.error);
     const auto& settings = *trusted.value;
@@ -123,7 +128,7 @@ coord::Fallible check_restart(const fs::path& config,
     std::string doubt;
     if (does_unit_allow(unit_files, unit, doubt)) return {};
     for (const auto& file : host::read_trusted_services(settings, doubt))
-        if (config::allows_restart(file, unit)) return {};
+        if (config::allows_restart(file, unit, aliases)) return {};
     return coord::failure("no file owned by root allows a restart of " + unit +
                           (doubt.empty() ? "" : "; " + doubt));
 }

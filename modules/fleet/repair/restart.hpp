@@ -35,6 +35,7 @@ bool is_unit_name(std::string_view text);
 // Fails if the unit must not be restarted. `unit_files`: its file and drop-ins.
 coord::Fallible check_restart(const std::filesystem::path& config,
                               const std::string& unit,
-                              const std::vector<std::string>& unit_files);
+                              const std::vector<std::string>& unit_files,
+                              const std::vector<std::string>& aliases = {});
 
 }  // namespace agent::repair

@@ -361,6 +361,55 @@ TEST_F(FollowedUnits, several_ports_are_told_and_none_is_guessed) {
                 HasSubstr("'roster register --unit web.service --port PORT'"));
 }
 
+TEST_F(FollowedUnits, a_port_that_was_found_stays_whatever_else_opens_or_closes) {
+    const auto settle = [&](const std::set<std::uint16_t>& ports) {
+        units_.take_ports(web, ports);
+        EXPECT_TRUE(units_.take_ports(web, ports));
+        return units_.take_orders();
+    };
+    units_.load(state("active"), declaration(0));
+    EXPECT_EQ(settle({8080}).to_register.at(0).port, 8080);
+    EXPECT_TRUE(units_.problems().empty());
+
+    EXPECT_EQ(ids(settle({8005, 8080})), Ids{});
+    EXPECT_EQ(units_.problems().at(0).name, "unit_port_doubtful");
+    EXPECT_EQ(ids(settle({8005})), Ids{});
+    EXPECT_EQ(ids(settle({})), Ids{});
+    EXPECT_TRUE(units_.problems().empty());
+
+    units_.unload(web);
+    units_.load(state("active"), declaration(0));
+    EXPECT_EQ(settle({8005, 8080}).to_register.at(0).port, 8080);
+    units_.load(state("active"), declaration(8080));
+    EXPECT_TRUE(units_.problems().empty());
+    EXPECT_FALSE(units_.needs_ports(web));
+}
+
+TEST_F(FollowedUnits, a_rule_and_a_check_may_name_a_unit_by_its_alias) {
+    units_.set_rules({*declaration(80).service});
+    auto unit = state("active", "nginx.service");
+    unit.aliases = {web};
+
+    units_.load(unit, {});
+
+    auto orders = units_.take_orders();
+    ASSERT_EQ(ids(orders), Ids{"web"});
+    EXPECT_EQ(orders.to_register[0].unit, unit.name);
+    EXPECT_EQ(orders.statuses.at("systemd:web").health, Health::passing);
+    units_.listed();
+    units_.unload(unit.name);
+    EXPECT_EQ(units_.take_orders().statuses.at("systemd:web").output, "not loaded");
+}
+
+TEST_F(FollowedUnits, an_empty_section_gives_way_to_a_file) {
+    units_.set_rules({*declaration(80).service});
+
+    units_.load(state("active"), agent::config::read_unit_files(web, {{"a", "[X-Roster]"}}));
+
+    EXPECT_EQ(units_.take_orders().to_register.at(0).port, 80);
+    EXPECT_TRUE(units_.problems().empty());
+}
+
 TEST_F(FollowedUnits, a_unit_that_listens_nowhere_is_told_once_and_asked_again) {
     units_.load(state("active"), declaration(0));
 
