@@ -337,14 +337,14 @@ using Run = int (*)(const Console&, const DrainOptions&);
 
 // Runs the command for each service that the unit has on the agent's host.
 int run_for_unit(const Console& console, const DrainOptions& options, Run run) {
-    const auto unit = unit_name(options.unit);
+    const auto names = find_unit_names(options.unit);
     const auto services = read_members(send_in_time(options, "GET", "/v1/agent/services"));
     if (const auto* failure = std::get_if<ApiFailure>(&services))
         return complain(console, options.command, *failure);
     std::optional<int> code;
     for (const auto& [id, service] : std::get<0>(services)) {
         std::string error;
-        if (JsonReader(service, error).text("Unit") != unit) continue;
+        if (std::ranges::count(names, JsonReader(service, error).text("Unit")) == 0) continue;
         auto one = options;
         one.id = id;
         const int result = run(console, one);
@@ -357,7 +357,7 @@ int run_for_unit(const Console& console, const DrainOptions& options, Run run) {
         console,
         options.command,
         {exit_not_found,
-         unit + " has no service on this host. If it is stopped, give the service's id"});
+         names.front() + " has no service on this host. If it is stopped, give the service's id"});
 }
 
 // A script's variable that is not set must not drain this site instead of another.
@@ -421,6 +421,7 @@ std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run 
         choice.command = [options, run, is_unit, &console = choice.console] {
             const auto begin = Clock::now();
             if (const auto limit = find_stop_limit()) options->end = begin + *limit;
+            if (options->stopping) renew_stop_commands(console, options->unit, options->end);
             const int code =
                 is_unit ? run_for_unit(console, *options, run) : run(console, *options);
             // A unit that stops in time has not failed.

@@ -34,13 +34,22 @@ std::variant<std::string, ApiFailure> ask_own_node(const ApiClient& api) {
     });
 }
 
+// Checks and other programs may decide about tags.
+std::vector<std::string> fixed_tags(std::vector<std::string> tags,
+                                    const ServiceDefinition& service) {
+    if (service.enable_tag_override) return {};
+    for (const auto& check : service.checks) std::erase(tags, check.tag);
+    return tags;
+}
+
 // Without a port or an address in the unit's files, the agent chooses them.
 bool is_listed_as(const JsonReader& listed, const ServiceDefinition& service) {
     std::map<std::string, std::string> meta;
     if (const auto* found = listed.find("Meta")) read_value(listed, "Meta", *found, meta);
     return listed.text("Unit") == service.unit && listed.text("Service") == service.name &&
-           read_texts(listed, "Tags") == service.tags && meta == service.meta &&
-           (service.port == 0 || listed.port("Port") == service.port) &&
+           fixed_tags(read_texts(listed, "Tags"), service) == fixed_tags(service.tags, service) &&
+           listed.inner("Weights").number("Passing", 1) == service.weights.passing &&
+           meta == service.meta && (service.port == 0 || listed.port("Port") == service.port) &&
            (service.address.empty() || listed.text("Address") == service.address);
 }
 

@@ -247,6 +247,7 @@ Examples:
   roster register web --port 8080
   roster register web --port 8080 --check-http localhost:8080/health
   roster register --unit web --port 8080
+  roster register --unit db --check-command pg_isready --interval 2s
   roster register services.toml)");
     const auto options = std::make_shared<RegisterOptions>();
     add_service_flags(*command, options->service);
@@ -254,8 +255,8 @@ Examples:
                      ->add_option("--unit",
                                   options->unit,
                                   "Register the service whenever this systemd unit is active. This "
-                                  "writes a drop-in file, and needs root. Of the options for "
-                                  "checks, only --check-http and --check-tcp work with it")
+                                  "writes a drop-in file, and needs root. If a file declares the "
+                                  "unit's service, --unit alone only adds the drain before a stop")
                      ->type_name("UNIT");
     const auto flags = command->get_options();
     command

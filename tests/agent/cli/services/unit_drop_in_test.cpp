@@ -14,7 +14,9 @@ TEST(UnitDropIn, what_the_file_cannot_hold_is_a_usage_error) {
         return ran.err;
     };
 
-    EXPECT_NE(refused("--check-ttl", "10s").find("--check-ttl"), std::string::npos);
+    EXPECT_NE(refused("--check-udp", "nowhere").find("Check="), std::string::npos);
+    EXPECT_NE(refused("--start-period", "10s").find("--check-http"), std::string::npos);
+    EXPECT_NE(refused("--weight", "0").find("--weight"), std::string::npos);
     EXPECT_TRUE(
         refused("--address", "0.0.0.0").starts_with("roster register: [X-Roster]:2: Address="));
 }
@@ -32,12 +34,13 @@ TEST(UnitDropIn, keeps_the_commands_that_stop_the_unit) {
                             "[Service]\nExecStop=\nExecStop=-+/usr/bin/roster drain\n\n";
     const std::string last = "# /etc/systemd/system/web.service.d/z.conf\n"
                              "[Service]\nExecStop=/bin/last\n";
-    const auto* path = "/etc/systemd/system/web.service.d/roster.conf";
 
-    const std::string kept = "ExecStop=/bin/stop    --now\nExecStop=/bin/last\n";
-    EXPECT_EQ(agent::cli::stop_commands(others + own + last, path), kept);
-    EXPECT_EQ(agent::cli::stop_commands(others + last, path), kept);
-    EXPECT_EQ(agent::cli::stop_commands(own, path), "");
+    const std::string kept = "ExecStop=/bin/stop    --now\n";
+    EXPECT_EQ(agent::cli::stop_commands(others + own + last, "roster.conf"), kept);
+    EXPECT_EQ(agent::cli::stop_commands(others + last, "roster.conf"), kept)
+        << "systemd adds those of later files itself";
+    EXPECT_EQ(agent::cli::stop_commands(others + own + last, "z.conf"),
+              "ExecStop=-+/usr/bin/roster drain\n");
 }
 
 }  // namespace
