@@ -89,13 +89,16 @@ class Declarations(UnitHost):
 
     def test_the_section_takes_what_a_file_takes(self) -> None:
         self.start("web", '[X-Roster]\nPorts=http port=8080 default=yes\nPorts=admin port=9000\nWeight=5\nZone=a\nInterval=1s\n'
-                          'Check=script="test ! -e /run/%N-ill || exit 2"\nCheck=127.0.0.1:1 start_period=1h initial_status=passing interval=100ms')
+                          'Check=script="test ! -e /run/%N-ill || exit 2"\nCheck=127.0.0.1:8080')
 
         self.serves(8080)
         self.assertEqual(self.get("/v1/agent/service/web")["Weights"], {"Passing": 5, "Warning": 1})
+        self.host.write(f"{UNITS}/web.service.d/more.conf", "[X-Roster]\nCheck=127.0.0.1:1 start_period=1h initial_status=passing interval=100ms\n")
+        self.do("systemctl daemon-reload")
+        wait_until("it has the third check", lambda: "service:web:3" in self.checks())
         self.do("touch /run/web-ill")
         wait_until("the script fails", lambda: self.checks()["service:web:1"]["Status"] == "critical")
-        self.assertEqual(self.checks()["service:web:2"]["Status"], "passing", "it is in its start period")
+        self.assertEqual(self.checks()["service:web:3"]["Status"], "passing", "it is in its start period")
         self.write("web", "[X-Roster]\nCheck=127.0.0.1:8080 intervall=1s")
         wait_until("the status has the typo", lambda: 'did you mean "interval"' in self.problems().get("unit_refused", ""))
 
@@ -235,7 +238,7 @@ class StopCommands(UnitHost):
 
         self.assertEqual(self.do("journalctl -u web -o cat").count("renewed the copy"), 3)
         self.do("roster deregister --unit web")
-        self.assertNotIn("roster", self.do("systemctl cat web"))
+        self.assertNotIn("roster.conf", self.do("systemctl cat web"))
 
     def test_a_drop_in_of_release_0_5_0_is_renewed_also_without_an_agent(self) -> None:
         self.start("web", "ProtectSystem=strict\nReadWritePaths=/run\nExecStop=/bin/touch /run/new")
@@ -251,6 +254,19 @@ class StopCommands(UnitHost):
         self.assertEqual({"old", "new"} & set(self.do("ls /run").split()), {"new"})
         self.assertEqual(self.do("systemctl show -P Result web"), "success\n")
 
+    def test_the_copy_is_renewed_during_a_restart_and_a_shutdown(self) -> None:
+        self.start("web", "ExecStop=/bin/touch /host/first")
+        self.do("roster register --unit web --port 8080")
+
+        self.write("web", "ExecStop=/bin/touch /host/second")
+        self.do("systemctl restart web")
+        self.serves(8080)
+        self.write("web", "ExecStop=/bin/touch /host/third")
+        self.do("systemctl reboot")
+
+        wait_until("the host is down", lambda: self.host.unshare.poll() is not None, 60)
+        self.assertEqual([name for name in ("first", "second", "third") if (self.share / name).exists()], ["second", "third"])
+
     def test_each_instance_of_a_template_runs_its_own_commands(self) -> None:
         self.write("web@", self.note("all"))
         self.host.write(f"{UNITS}/web@1.service.d/override.conf", "[Service]\n" + self.note("only-%i"))
@@ -260,7 +276,7 @@ class StopCommands(UnitHost):
         self.assertEqual(self.stop("web@2"), ["all"])
 
         self.do("roster deregister --unit web@")
-        self.assertNotIn("roster", self.do("systemctl cat web@1"))
+        self.assertNotIn("roster.conf", self.do("systemctl cat web@1"))
 
     def test_a_later_drop_in_runs_once_and_is_named_if_it_removes_the_drain(self) -> None:
         self.write("web")
