@@ -5,7 +5,6 @@
 #include "http/server/gate.hpp"
 #include "http/server/read.hpp"
 
-#include <algorithm>
 #include <variant>
 
 namespace http {
@@ -18,22 +17,13 @@ bool is_for_journal(const Request& request) {
            path != "/v1/acl/logout";
 }
 
-// The highest ModifyIndex of the existing tokens, policies and roles. token/self needs no right, so it
-// must be cheap: it has the index of the caller's token.
+// token/self needs no right, so it has only the index of the caller's token.
 std::uint64_t index_of_acls(const agent::rights::AclTable& table, const Request& request) {
-    std::uint64_t index = 1;
-    const auto add = [&index](const boost::json::object& item) {
-        const auto* changed = item.if_contains("ModifyIndex");
-        if (changed != nullptr) index = std::max(index, changed->to_number<std::uint64_t>());
-    };
-    if (request.target.path == "/v1/acl/token/self") {
-        const auto own = table.tokens.find(request.principal->token);
-        if (own != table.tokens.end()) add(own->second);
-        return index;
-    }
-    for (const auto* items : {&table.tokens, &table.policies, &table.roles})
-        for (const auto& [id, item] : *items) add(item);
-    return index;
+    if (request.target.path != "/v1/acl/token/self") return table.index;
+    const auto own = table.tokens.find(request.principal->token);
+    const auto* changed =
+        own == table.tokens.end() ? nullptr : own->second.if_contains("ModifyIndex");
+    return changed == nullptr ? 1 : changed->to_number<std::uint64_t>();
 }
 
 }  // namespace

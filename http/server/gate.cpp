@@ -69,15 +69,8 @@ bool depends_on_place(const Need& need) {
 // has_kept_rights() becomes false.
 bool differs_only_in_logins(const agent::rights::AclTable& before,
                             const agent::rights::AclTable& after) {
-    if (!before.is_in_use() || !after.is_in_use() || before.anonymous != after.anonymous)
-        return false;
-    return std::ranges::all_of(after.by_secret_hash, [&](const auto& one) {
-        const auto& [hash, token] = one;
-        const auto known = before.by_secret_hash.find(hash);
-        if (known != before.by_secret_hash.end()) return known->second.rules == token.rules;
-        return !before.tokens.contains(token.accessor) &&
-               after.tokens.at(token.accessor).contains("AuthMethod");
-    });
+    return before.is_in_use() && after.is_in_use() && before.edition != 0 &&
+           before.edition == after.edition;
 }
 
 }  // namespace

@@ -54,6 +54,10 @@ std::int64_t end_of_token(const json::object& token) {
                : std::numeric_limits<std::int64_t>::max();
 }
 
+bool concerns_others(const coord::Change<AclItem>& change) {
+    return change.either().kind != AclKind::token || change.either().id == anonymous_token;
+}
+
 bool links_read_only_policy(const json::object& holder) {
     const auto* links = holder.if_contains("Policies");
     return links != nullptr && links->is_array() &&
@@ -129,10 +133,10 @@ struct AclStore::State : std::enable_shared_from_this<State> {
     [[nodiscard]] bool is_valid_login(const AclItem& login) const;
     [[nodiscard]] bool has_lost_method(const json::object& item) const;
     [[nodiscard]] AclKind stored_kind(AclKind kind, const std::string& id) const;
-    [[nodiscard]] std::vector<coord::Op> find_ended(std::int64_t now_ms) const;
+    [[nodiscard]] std::vector<coord::Op> find_ended(std::int64_t now_ms);
     [[nodiscard]] Problems find_login_problems(std::int64_t now_ms) const;
     AclTable read_all();
-    [[nodiscard]] AclTable with_logins(const Changes& changes) const;
+    AclTable with_tokens(const Changes& changes);
     void publish();
     static coord::Task<void> sweep(std::shared_ptr<State> state, coord::Loop::Run run);
     coord::Task<Result<void>> commit(std::vector<coord::Op> ops, coord::Note note = {});
@@ -146,6 +150,7 @@ struct AclStore::State : std::enable_shared_from_this<State> {
     KeySets keys{client.io()};
     std::multiset<std::string, std::less<>> jwts;  // of the logins, also those being written
     Problems login_problems;
+    std::int64_t first_end_ms = 0;  // No token of the table ends earlier.
     std::vector<std::function<void(std::shared_ptr<const AclTable>)>> subscribers;
     coord::MetricSet metrics;
     coord::SkippedZnodes skipped{"agent.acl",
@@ -196,16 +201,18 @@ AclKind AclStore::State::stored_kind(AclKind kind, const std::string& id) const 
     return login && is_valid_login(*login) ? AclKind::login : kind;
 }
 
-std::vector<coord::Op> AclStore::State::find_ended(std::int64_t now_ms) const {
+std::vector<coord::Op> AclStore::State::find_ended(std::int64_t now_ms) {
     std::vector<coord::Op> ops;
     // During a read, the method of an item may be yet to come.
     if (!items.is_published() || !logins.is_published()) return ops;
+    first_end_ms = std::numeric_limits<std::int64_t>::max();
     for (const auto* mirror : {&items, &logins}) {
         for (const auto& [name, item] : mirror->entries()) {
             const bool needs_method = item->kind == AclKind::rule || item->kind == AclKind::login;
-            const bool has_ended = end_of_token(item->fields) <= now_ms ||
-                                   (needs_method && has_lost_method(item->fields));
-            if (has_ended && ops.size() < expired_at_once)
+            const auto end_ms =
+                needs_method && has_lost_method(item->fields) ? 0 : end_of_token(item->fields);
+            first_end_ms = std::min(first_end_ms, end_ms);
+            if (end_ms <= now_ms && ops.size() < expired_at_once)
                 ops.emplace_back(coord::RemoveOp{path_of(item->kind, item->id)});
         }
     }
@@ -243,39 +250,47 @@ AclTable AclStore::State::read_all() {
     const std::array kinds{&next.tokens, &next.policies, &next.roles, &auth.methods, &auth.rules};
     for (const auto& [name, item] : items.entries())
         kinds.at(static_cast<std::size_t>(item->kind))->emplace(item->id, item->fields);
-    std::erase_if(auth.rules, [this](const auto& rule) { return has_lost_method(rule.second); });
+    const auto rules = auth.rules;
+    for (const auto& [id, rule] : rules)
+        if (has_lost_method(rule)) auth.rules.erase(id);
     keys.keep_only(auth.methods);
     for (const auto& [name, login] : logins.entries())
         if (is_valid_login(*login)) next.tokens.emplace(login->id, login->fields);
     next.compile();
     next.is_current = true;
+    next.edition = table->edition + 1;
+    first_end_ms = 0;
     return next;
 }
 
-// Logins are frequent, so no policy is parsed again, and the other tokens keep their rules.
-AclTable AclStore::State::with_logins(const Changes& changes) const {
+// Tokens come and go all the time. So no policy is parsed again, and no other token is touched.
+AclTable AclStore::State::with_tokens(const Changes& changes) {
     auto next = *table;
-    for (const auto& [before, after] : changes) {
-        if (before && is_valid_login(*before)) {
-            next.tokens.erase(before->id);
-            next.limited_tokens.erase(before->id);
-            next.by_secret_hash.erase(std::string(text_in(before->fields, "SecretHash")));
-        }
-        if (after && is_valid_login(*after) && next.tokens.emplace(after->id, after->fields).second)
-            compile_token(next, after->id, after->fields);
+    for (const auto& change : changes) {
+        const auto& id = change.either().id;
+        if (change.either().kind != AclKind::login || (change.before && change.after))
+            ++next.edition;
+        remove_token(next, id);
+        auto token = logins.find("login-" + id);
+        if (!token || !is_valid_login(*token)) token = items.find("token-" + id);
+        if (!token) continue;
+        next.tokens.emplace(id, token->fields);
+        compile_token(next, id, token->fields);
+        first_end_ms = std::min(first_end_ms, end_of_token(token->fields));
     }
-    return next;
+    return next.has_twins ? read_all() : next;
 }
 
 void AclStore::State::publish() {
-    const bool is_all_new = !items.take_changes().empty() || !table->is_current;
-    const auto changes = logins.take_changes();
-    if (!is_all_new && changes.empty()) return;
-    for (const auto& [before, after] : changes) {
-        if (before) jwts.erase(jwts.find(text_in(before->fields, jwt_hash_field)));
-        if (after) jwts.emplace(text_in(after->fields, jwt_hash_field));
+    auto changes = items.take_changes();
+    const bool is_all_new = !table->is_current || std::ranges::any_of(changes, concerns_others);
+    for (const auto& change : logins.take_changes()) {
+        if (change.before) jwts.erase(jwts.find(text_in(change.before->fields, jwt_hash_field)));
+        if (change.after) jwts.emplace(text_in(change.after->fields, jwt_hash_field));
+        changes.push_back(change);
     }
-    table = std::make_shared<const AclTable>(is_all_new ? read_all() : with_logins(changes));
+    if (!is_all_new && changes.empty()) return;
+    table = std::make_shared<const AclTable>(is_all_new ? read_all() : with_tokens(changes));
     for (const auto& subscriber : subscribers) subscriber(table);
     if (is_all_new) sweeping.wake();
 }
@@ -379,6 +394,7 @@ coord::Task<Result<void>> AclStore::add_login(std::string id, json::object token
 
 coord::Task<Result<void>> AclStore::forget_expired(std::int64_t now_ms) {
     const auto state = state_;
+    if (now_ms < state->first_end_ms) co_return Result<void>();
     auto ops = state->find_ended(now_ms);
     if (ops.empty()) co_return Result<void>();
     co_return co_await state->commit(std::move(ops));

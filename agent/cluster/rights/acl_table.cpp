@@ -78,8 +78,10 @@ AclTable::Items built_in_policies() {
                            {"Name", read_only_policy_name},
                            {"Description", "May read everything"},
                            {"Rules", rules}};
-    return {{std::string(management_policy), std::move(management)},
-            {read_only_policy, std::move(read_only)}};
+    AclTable::Items all;
+    all.emplace(management_policy, std::move(management));
+    all.emplace(read_only_policy, std::move(read_only));
+    return all;
 }
 
 const AclToken* AclTable::find(std::string_view secret, std::int64_t now_ms) const {

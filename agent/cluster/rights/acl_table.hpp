@@ -4,7 +4,7 @@
 // Fed by:  AclStore, which reads them from znodes; clients write these through the HTTP API. At the
 //          start, the file with the catalog.
 // Read by: http, for each request with a token, and for the lists of /v1/acl.
-// Thread:  any, once it is published. Then it is constant.
+// Thread:  any, once it is published. Then it is constant. A copy shares its items.
 // Holds:   only the SHA-256 of a secret is stored. A policy or an identity that names datacenters
 //          counts only for what is in those.
 // Source:  Consul's ACL system: the fields, the fixed ids, and that `deny` wins if policies
@@ -12,13 +12,12 @@
 
 #include "agent/cluster/rights/policy.hpp"
 #include "agent/cluster/rights/rules.hpp"
+#include "agent/cluster/rights/shared_map.hpp"
 
 #include <boost/json/object.hpp>
 
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,20 +38,24 @@ struct AclToken {
 };
 
 struct AclTable {
-    using Items = std::map<std::string, boost::json::object>;  // by id, with Consul's fields
+    using Items = SharedMap<boost::json::object>;  // by id, with Consul's fields
 
     Items tokens;  // with "SecretHash", which no client sees
     Items policies;
     Items roles;
-    std::map<std::string, AclToken, std::less<>> by_secret_hash;
+    SharedMap<AclToken> by_secret_hash;
     std::shared_ptr<const Rules> anonymous;     // null: no such token
     bool is_anonymous_invalid = false;          // one of its policies is invalid
     std::vector<std::string> invalid_policies;  // their names
     std::string datacenter;                     // this agent's
     bool is_current = false;                    // it comes from the core, not only from a file
 
-    std::map<std::string, ParsedRules> parsed_policies;  // by id
-    std::set<std::string> limited_tokens;                // Their rights depend on the datacenter.
+    SharedMap<ParsedRules> parsed_policies;  // by id
+    SharedMap<bool> limited_tokens;          // Their rights depend on the datacenter.
+    std::uint64_t index = 1;                 // the highest ModifyIndex that has been compiled
+    bool has_twins = false;  // two tokens with one secret, of which only the first works
+    // Tables with the same edition differ only by logins and logouts. 0: it has none.
+    std::uint64_t edition = 0;
 
     // Computes the members that depend on the items. An invalid item grants nothing, and a token
     // that has a policy with invalid rules gets no rights at all.

@@ -105,12 +105,19 @@ private:
     bool is_limited_ = false;
 };
 
+void raise_index(AclTable& table, const json::object& item) {
+    const auto* changed = item.if_contains("ModifyIndex");
+    if (changed != nullptr && changed->is_int64())
+        table.index = std::max(table.index, static_cast<std::uint64_t>(changed->get_int64()));
+}
+
 }  // namespace
 
 void compile_token(AclTable& table, const std::string& accessor, const json::object& token) {
+    raise_index(table, token);
     TokenCompiler compiler(table, {table.datacenter});
     auto rules = compiler.rules_of(token);
-    if (compiler.is_limited()) table.limited_tokens.insert(accessor);
+    if (compiler.is_limited()) table.limited_tokens.emplace(accessor, true);
     const bool is_invalid = !rules;
     if (is_invalid) rules = std::make_shared<const Rules>();
     if (accessor == anonymous_token) {
@@ -121,15 +128,26 @@ void compile_token(AclTable& table, const std::string& accessor, const json::obj
     const auto* expires = token.if_contains("ExpiresMs");
     const auto* end = expires == nullptr ? nullptr : expires->if_int64();
     if (expires != nullptr && end == nullptr) return;
-    table.by_secret_hash.emplace(text_in(token, "SecretHash"),
-                                 AclToken{accessor, std::move(rules), end == nullptr ? 0 : *end});
+    if (!table.by_secret_hash.emplace(text_in(token, "SecretHash"),
+                                      {accessor, std::move(rules), end == nullptr ? 0 : *end}))
+        table.has_twins = true;
+}
+
+void remove_token(AclTable& table, const std::string& accessor) {
+    if (!table.tokens.contains(accessor)) return;
+    table.by_secret_hash.erase(text_in(table.tokens.at(accessor), "SecretHash"));
+    table.limited_tokens.erase(accessor);
+    table.tokens.erase(accessor);
 }
 
 void AclTable::compile() {
-    policies.merge(built_in_policies());
-    parsed_policies = {{std::string(management_policy), {Rules::everything(), {}}}};
+    for (const auto& [id, policy] : built_in_policies()) policies.emplace(id, policy);
+    parsed_policies = {};
+    parsed_policies.emplace(management_policy, {Rules::everything(), {}});
     invalid_policies.clear();
+    for (const auto& [id, role] : roles) raise_index(*this, role);
     for (const auto& [id, policy] : policies) {
+        raise_index(*this, policy);
         if (id == management_policy) continue;
         auto& parsed = parsed_policies[id] =
             parse_policy(text_in(policy, "Rules"), PolicyOrigin::stored);
@@ -137,8 +155,9 @@ void AclTable::compile() {
         if (!parsed.error.empty() && is_for({datacenter}, policy))
             invalid_policies.emplace_back(text_in(policy, "Name"));
     }
-    limited_tokens.clear();
-    by_secret_hash.clear();
+    limited_tokens = {};
+    by_secret_hash = {};
+    has_twins = false;
     anonymous.reset();
     is_anonymous_invalid = false;
     for (const auto& [accessor, token] : tokens) compile_token(*this, accessor, token);

@@ -52,10 +52,36 @@ TEST_F(AclStoreTest, a_token_is_known_to_all_agents_until_it_is_removed) {
     EXPECT_TRUE(run_until(io_, [this] { return !store_.table()->is_in_use(); }));
 }
 
-TEST_F(AclStoreTest, a_second_bootstrap_changes_nothing) {
-    ASSERT_TRUE(run_task(io_, store_.bootstrap({{"t1", token("first")}})));
+TEST_F(AclStoreTest, a_new_token_leaves_the_others_and_earlier_tables_as_they_are) {
+    ASSERT_TRUE(run_task(io_, store_.put(AclKind::token, "t1", token("first"))));
+    const auto before = store_.table();
 
-    const auto again = run_task(io_, other_.bootstrap({{"t2", token("second")}}));
+    ASSERT_TRUE(run_task(io_, store_.put(AclKind::token, "t2", token("second"))));
+
+    EXPECT_EQ(store_.table()->find("first", 0), before->find("first", 0));
+    EXPECT_NE(store_.table()->find("second", 0), nullptr);
+    EXPECT_EQ(before->find("second", 0), nullptr);
+}
+
+TEST_F(AclStoreTest, of_two_tokens_with_one_secret_the_first_counts_until_it_is_removed) {
+    for (const auto* id : {"t2", "t1"})
+        ASSERT_TRUE(run_task(io_, store_.put(AclKind::token, id, token("same"))));
+    EXPECT_EQ(store_.table()->find("same", 0)->accessor, "t1");
+
+    ASSERT_TRUE(run_task(io_, store_.remove(AclKind::token, "t1")));
+
+    ASSERT_NE(store_.table()->find("same", 0), nullptr);
+    EXPECT_EQ(store_.table()->find("same", 0)->accessor, "t2");
+}
+
+TEST_F(AclStoreTest, a_second_bootstrap_changes_nothing) {
+    AclTable::Items first;
+    first["t1"] = token("first");
+    AclTable::Items second;
+    second["t2"] = token("second");
+    ASSERT_TRUE(run_task(io_, store_.bootstrap(first)));
+
+    const auto again = run_task(io_, other_.bootstrap(second));
 
     ASSERT_FALSE(again);
     EXPECT_EQ(again.error(), coord::Errc::node_exists);

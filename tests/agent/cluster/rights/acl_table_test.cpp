@@ -107,9 +107,7 @@ TEST(AclTable, is_the_same_after_it_was_in_a_file) {
 
     const auto read = decode_acl(encode(table), "dc1");
 
-    EXPECT_EQ(read.tokens, table.tokens);
-    EXPECT_EQ(read.policies, table.policies);
-    EXPECT_EQ(read.roles, table.roles);
+    EXPECT_EQ(encode(read), encode(table));
     EXPECT_EQ(read.find(secret, 0)->accessor, "t1");
     EXPECT_FALSE(read.is_current);
     for (const auto* damaged : {"", "[]", R"({"tokens": 1})", R"({"tokens": {"t1": 1}})"})
