@@ -3,6 +3,7 @@
 
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/duration.hpp"
+#include "agent/base/net/http_client.hpp"
 #include "agent/cluster/rights/built_in.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/uuid.hpp"
@@ -32,6 +33,8 @@ using agent::rights::text_in;
 constexpr std::chrono::hours login_life_default{365 * 24};
 constexpr std::size_t login_meta_bytes_max = 1024;
 constexpr std::size_t method_name_bytes_max = 128;
+// Release 0.5.0 needs lists in the stored Config, and Terraform compares what it has written.
+constexpr const char* written_config_field = "WrittenConfig";
 
 // A method or a rule. Ids are in lower case, and that of a method is its name.
 struct LoginNoun {
@@ -63,7 +66,10 @@ coord::Parsed<acl::JwtConfig> config_of_method(const json::object& method) {
     return acl::read_jwt_config(*config);
 }
 
-json::object without_method_key(json::object item) {
+json::object as_written(json::object item) {
+    if (item.contains(written_config_field))
+        item.insert_or_assign("Config", json::value(item.at(written_config_field)));
+    item.erase(written_config_field);
     item.erase(method_key_field);
     return item;
 }
@@ -75,13 +81,13 @@ store_for_login(AclRequest to, LoginNoun noun, std::string id, json::object item
     const auto written = co_await to.store.put(noun.kind, id, std::move(item), to.note.make());
     if (!written) co_return acl_not_written(written.error());
     const auto stored = find_stored(to, noun, id);
-    co_return stored ? reply(to.asked, without_method_key(*stored)) : acl_not_visible();
+    co_return stored ? reply(to.asked, as_written(*stored)) : acl_not_visible();
 }
 
 coord::Task<Response> read_for_login(AclRequest from, LoginNoun noun) {
     if (!from.table()->is_current) co_return refuse_unread_methods();
     const auto item = find_stored(from, noun, from.asked.parameter);
-    co_return item ? reply(from.asked, without_method_key(*item)) : missing_acl_item(noun.word);
+    co_return item ? reply(from.asked, as_written(*item)) : missing_acl_item(noun.word);
 }
 
 coord::Task<Response> list_for_login(AclRequest from, LoginNoun noun) {
@@ -90,7 +96,7 @@ coord::Task<Response> list_for_login(AclRequest from, LoginNoun noun) {
     json::array out;
     for (const auto& [id, item] : from.store.auth_methods().*noun.items) {
         if (!method.empty() && !equal_ignoring_case(method, text_in(item, "AuthMethod"))) continue;
-        out.emplace_back(without_method_key(item)).get_object().erase("Config");
+        out.emplace_back(as_written(item)).get_object().erase("Config");
     }
     co_return reply(from.asked, out);
 }
@@ -113,7 +119,7 @@ std::string refuse_auth_method(const AclMethodBody& body) {
         return "MaxTokenTTL cannot be less than 1m0s";
     if (!body.locality.empty() && body.locality != "local" && body.locality != "global")
         return "TokenLocality should be one of 'local' or 'global'";
-    const auto config = acl::read_jwt_config(body.config);
+    const auto config = acl::read_jwt_config(acl::with_lists(body.config));
     return config.value ? acl::refuse_keys(config.value->keys) : config.error;
 }
 
@@ -133,9 +139,14 @@ coord::Task<Response> write_method(AclRequest to, AclMethodBody body) {
     if (!body.description.empty()) item["Description"] = body.description;
     if (body.ttl.count() != 0) item["MaxTokenTTL"] = agent::net::format_duration(body.ttl);
     if (!body.locality.empty()) item["TokenLocality"] = body.locality;
-    item["Config"] = body.config;
+    item["Config"] = acl::with_lists(body.config);
+    if (item["Config"] != body.config) item[written_config_field] = body.config;
+    const auto of_proxy = agent::net::name_unused_proxy(config_of_method(item).value->keys.url);
     item[method_key_field] = coord::random_uuid();  // The store keeps the one that it finds.
     auto response = co_await store_for_login(to, method_noun, body.name, std::move(item));
+    if (response.status == 200 && !of_proxy.empty())
+        response.header.emplace_back("X-Roster-Warning",
+                                     of_proxy + ", so the servers must reach JWKSURL directly");
     // Consul's commands before 1.8 do not know the field, and do not show the header.
     if (response.status == 200 && before.contains("MaxTokenTTL") && body.ttl.count() == 0) {
         coord::logger("agent.acl")

@@ -116,6 +116,17 @@ std::string refuse_parties(const JwtConfig& config, const json::value& claims) {
 
 }  // namespace
 
+json::value with_lists(json::value config) {
+    if (!config.is_object()) return config;
+    for (auto& member : config.get_object()) {
+        const auto name = body::normalized(member.key());
+        const bool is_list = name == "boundaudiences" || name == "jwtsupportedalgs" ||
+                             name == "jwtvalidationpubkeys";
+        if (is_list && member.value().is_string()) member.value() = claim_as_list(&member.value());
+    }
+    return config;
+}
+
 coord::Parsed<JwtConfig> read_jwt_config(const json::value& config) {
     JwtConfig out;
     body::Findings findings;

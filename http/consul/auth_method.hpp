@@ -33,6 +33,8 @@ struct JwtConfig {
     std::chrono::milliseconds clock_skew{60'000};
 };
 
+// Returns the Config with a list in place of each string that stands for a list of one, as in Consul.
+boost::json::value with_lists(boost::json::value config);
 coord::Parsed<JwtConfig> read_jwt_config(const boost::json::value& config);
 // Checks the keys of a new Config, which is too slow for each login. Returns an error message.
 std::string refuse_keys(const agent::rights::KeySource& keys);

@@ -29,7 +29,7 @@ import cases
 import machines
 from bare_hosts import BareHosts
 from readings import metric
-from roster import Agent, wait_until
+from roster import Agent, free_port, wait_until
 
 KEY, OTHER_KEY = (rsa.generate_private_key(65537, 2048) for _ in range(2))
 DAY = 24 * 3600
@@ -73,11 +73,12 @@ def rule(kind="service", name="${value.nomad_service}", **more):
 
 
 class KeyServer(http.server.ThreadingHTTPServer):
-    """Serves `keys` and counts the fetches. It hangs while `answers` is cleared."""
+    """Serves `keys` and counts the fetches. It hangs while `answers` is cleared. `client` is the last User-Agent."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.server.fetches += 1
+            self.server.client = self.headers["User-Agent"]
             self.server.answers.wait()
             with contextlib.suppress(OSError):
                 self.send_response(200)
@@ -367,6 +368,23 @@ class Methods(Case):
         self.assertEqual([self.agent.get(f"/v1/acl/binding-rules?authmethod={name}").json() for name in ("nomad", "other")], [[changed], []])
         self.assertEqual([self.agent.request(verb, path).status for verb in ("GET", "DELETE", "GET", "DELETE")], [200, 200, 404, 404])
 
+    def test_one_string_counts_as_a_list_of_one(self):
+        tree = self.tree()
+        for field, text in (("BoundAudiences", "consul.io"), ("JWTSupportedAlgs", "RS256"), ("JWTValidationPubKeys", pem(KEY))):
+            body = method(**{field: text})
+            self.set_up(body)
+
+            self.assertEqual([self.try_login(signed(aud=audience)).status for audience in ("consul.io", "consul", "c")], [200, 403, 403])
+            read = self.agent.get("/v1/acl/auth-method/nomad").json()
+            self.assertEqual({name: value for name, value in read.items() if not name.endswith("Index")}, body)
+            self.assertEqual(self.agent.get("/v1/acl/auth-methods").json(), [{name: value for name, value in read.items() if name != "Config"}])
+            stored = json.loads(tree.get("/roster/acl/method-nomad")[0])
+            self.assertEqual(stored["Config"][field], [text], "release 0.5.0 reads only a list")
+
+        for config, said in (({"BoundAudiences": {"a": "b"}}, "a list of strings"), ({"JWTSupportedAlgs": "RS256,ES256"}, '"RS256,ES256"'),
+                             ({"JWTValidationPubKeys": ""}, "in PEM")):
+            self.assert_refused(self.agent.request("PUT", "/v1/acl/auth-method", method(**config)), 400, said)
+
     def test_what_is_not_honoured_is_refused_by_name(self):
         self.set_up()
         url = "http://127.0.0.1:1/"
@@ -389,6 +407,61 @@ class Methods(Case):
 
 
 class KeyServers(Case):
+    def restart(self, **env):
+        self.agent.terminate()
+        self.agent.env |= env
+        self.agent.start()
+        wait_until("it has read the methods", lambda: self.agent.get("/v1/acl/auth-methods").status == 200)
+
+    def check_output(self, url):
+        self.agent.put("/v1/agent/check/register", {"Name": "c", "HTTP": url, "Interval": "1s"})
+        return wait_until("the check has run", lambda: self.agent.get("/v1/agent/checks").json()["c"]["Output"])
+
+    def test_a_fetch_names_its_program(self):
+        server = self.enterContext(KeyServer(jwk(KEY, "a")))
+        self.set_up(method(JWKSURL=server.url))
+        self.login()
+
+        self.assertEqual(server.client, "Roster")
+
+    def test_an_intermediate_authority_is_enough_but_only_for_what_it_has_signed(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, signer in (("root", None), ("middle", "root"), ("sibling", "root"), ("keys", "middle")):
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{name}.key", "-out", name,
+                            "-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1", *(["-CA", signer, "-CAkey", f"{signer}.key"] if signer else [])],
+                           cwd=folder, check=True, capture_output=True)
+        (folder / "chain").write_text((folder / "keys").read_text() + (folder / "middle").read_text())
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(folder / "chain", folder / "keys.key")
+        server = self.enterContext(KeyServer(jwk(KEY, "a"), tls=tls))
+
+        def status_with(**config):
+            self.set_up(method(JWKSURL=server.url, **config))
+            return self.try_login().status
+
+        self.assertEqual([status_with(JWKSCACert=(folder / name).read_text()) for name in ("root", "middle", "sibling")], [200, 200, 503])
+        self.restart(SSL_CERT_FILE=str(folder / "middle"))
+        self.assertEqual([status_with(JWKSCACert=(folder / "sibling").read_text()), status_with()], [503, 200])
+        self.assertIn("200 OK", self.check_output(server.url))
+
+    def test_a_proxy_in_the_environment_is_said_to_be_unused(self):
+        said, closed = "Roster does not use HTTPS_PROXY", f"https://127.0.0.1:{free_port()}/"
+        proxy = self.enterContext(KeyServer(jwk(KEY, "a")))
+
+        def warning(url):
+            return self.agent.put("/v1/acl/auth-method", method(JWKSURL=url)).headers.get("X-Roster-Warning", "")
+
+        self.assertEqual(warning(closed), "")
+        for name in ("HTTPS_PROXY", "https_proxy"):
+            self.restart(**{"HTTPS_PROXY": "", name: f"http://user:password@127.0.0.1:{proxy.server_port}"})
+            self.assertEqual(warning(proxy.url), "")
+            self.assertIn(said, warning(closed))
+            self.assertEqual(self.try_login().status, 503)
+
+            wait_until("status says it", lambda: said.encode() in self.agent.get("/v1/roster/overview").body)
+            self.assertEqual((said in self.agent.log(), "password" in self.agent.log()), (True, False))
+        self.assertIn(said, self.check_output(closed))
+
     def test_every_algorithm_works_with_its_own_kind_of_key(self):
         keys = {f"{kind}{bits}": KEY for kind in ("RS", "PS") for bits in (256, 384, 512)} | {"EdDSA": ed25519.Ed25519PrivateKey.generate()}
         keys |= {name: ec.generate_private_key(curve()) for name, curve in (("ES256", ec.SECP256R1), ("ES384", ec.SECP384R1), ("ES512", ec.SECP521R1))}

@@ -18,6 +18,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -76,6 +77,16 @@ std::string_view HttpReply::find(std::string_view name) const {
         return same_name(field.first, name);
     });
     return found == header.end() ? std::string_view() : std::string_view(found->second);
+}
+
+std::string name_unused_proxy(std::string_view url) {
+    for (const auto* name : {"HTTPS_PROXY", "https_proxy"}) {
+        const auto* proxy = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): nothing sets it
+        const auto parsed = proxy == nullptr || *proxy == 0 ? std::nullopt : parse_url(url);
+        if (parsed && parsed->scheme == Url::Scheme::https)
+            return "Roster does not use HTTPS_PROXY";
+    }
+    return {};
 }
 
 namespace {
@@ -167,7 +178,7 @@ private:
         }
         tcp_ = std::make_unique<ClientConnection>(io_);
         if (url.scheme == Url::Scheme::unix_socket) {
-            if (request_.reach == Reach::outsiders)
+            if (request_.reach >= Reach::outsiders)
                 co_return HttpFailure{"unix sockets are only for checks in this host's files"};
             if (url.host.size() > unix_path_bytes_max)
                 co_return HttpFailure{"the path of the unix socket is longer than 107 bytes"};
@@ -220,6 +231,7 @@ private:
         message.method_string(request_.method);
         message.target(url.target);
         message.set(beast::http::field::host, url.authority());
+        message.set(beast::http::field::user_agent, "Roster");  // Some firewalls require one.
         if (!idle_) message.set(beast::http::field::connection, "close");
         if (!url.credentials.empty()) {
             message.set(beast::http::field::authorization,
@@ -331,16 +343,22 @@ coord::Task<std::variant<HttpReply, HttpFailure>>
 fetch(asio::io_context& io, HttpRequest request, std::shared_ptr<IdleConnections> idle) {
     const auto timeout = request.timeout;
     const auto take_cancel = request.take_cancel;
+    const auto of_proxy = name_unused_proxy(request.url);
     const auto exchange = std::make_shared<Exchange>(io, std::move(request), std::move(idle));
     if (take_cancel)
         take_cancel([weak = std::weak_ptr(exchange)] {
             if (const auto running = weak.lock()) running->abandon();
         });
     auto answer = co_await within(io, timeout, "http exchange", run(exchange));
-    if (answer) co_return std::move(*answer);
-    exchange->abandon();
-    co_return HttpFailure{.message = "timed out after " + short_duration(timeout),
-                          .timed_out = true};
+    if (!answer) {
+        exchange->abandon();
+        answer =
+            HttpFailure{.message = "timed out after " + short_duration(timeout), .timed_out = true};
+    }
+    auto* const failure = std::get_if<HttpFailure>(&*answer);
+    if (failure != nullptr && (failure->unreachable || failure->timed_out) && !of_proxy.empty())
+        failure->message += " (" + of_proxy + ")";
+    co_return std::move(*answer);
 }
 
 }  // namespace agent::net

@@ -45,7 +45,7 @@ struct HttpRequest {
     std::string tls_server_name;
     // With our certificate, and the authorities to trust; null: the system's, and no certificate.
     std::shared_ptr<boost::asio::ssl::context> tls = {};
-    Reach reach = Reach::all;    // outsiders cannot use unix sockets either
+    Reach reach = Reach::all;    // Only `all` and `files` can use unix sockets.
     bool is_repeatable = false;  // although it is no GET, sending it twice does no harm
     // Gets a function that makes the request fail now. It may be called at any time.
     std::function<void(std::function<void()> cancel)> take_cancel = {};
@@ -68,6 +68,9 @@ struct HttpFailure {
     bool unreachable = false;  // it could not connect
     bool is_silent = false;    // it has timed out by `silence_max`
 };
+
+// Returns a sentence if the environment names a proxy for this URL, because fetch() uses none.
+std::string name_unused_proxy(std::string_view url);
 
 class IdleConnections;
 

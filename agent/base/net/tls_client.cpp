@@ -62,11 +62,13 @@ void keep_session(SSL* connection, const std::string& server) {
 
 // This is cheap on Debian: its certificate authorities are in a hashed directory, and only the file
 // that is needed is read.
-ssl::context client_tls() {
+ssl::context client_tls(bool trusts_system) {
     ssl::context tls(ssl::context::tls_client);
     boost::system::error_code ignored;  // Without authorities, no certificate is trusted.
-    tls.set_default_verify_paths(ignored);
+    if (trusts_system) tls.set_default_verify_paths(ignored);
     ::SSL_CTX_set_min_proto_version(tls.native_handle(), TLS1_2_VERSION);
+    ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(tls.native_handle()),
+                                  X509_V_FLAG_PARTIAL_CHAIN);
     return tls;
 }
 

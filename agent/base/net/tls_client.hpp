@@ -4,7 +4,7 @@
 // Fed by:  http_client, checks/tcp_check.
 // Thread:  the one that runs the stream.
 // Holds:   TLS 1.2 or later, with the system's certificate authorities, or those of $SSL_CERT_FILE
-//          and $SSL_CERT_DIR.
+//          and $SSL_CERT_DIR. As for Go's programs, a trusted authority need not be a root.
 // Fails:   an error message: "TLS: the certificate is refused: hostname mismatch".
 
 #include "coord/base/async.hpp"
@@ -17,7 +17,8 @@
 
 namespace agent::net {
 
-boost::asio::ssl::context client_tls();
+// Without the system's authorities, it trusts none until the caller adds some.
+boost::asio::ssl::context client_tls(bool trusts_system = true);
 
 // Returns an error message; empty if it succeeded. With `skip_verify`, it accepts any certificate.
 coord::Task<std::string> handshake(boost::asio::ssl::stream<boost::asio::ip::tcp::socket&>& stream,

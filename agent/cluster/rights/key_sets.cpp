@@ -2,6 +2,7 @@
 #include "agent/cluster/rights/key_sets.hpp"
 
 #include "agent/base/net/http_client.hpp"
+#include "agent/base/net/tls_client.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/log.hpp"
 
@@ -71,8 +72,7 @@ KeySets::Set::fetch(boost::asio::io_context& io, std::shared_ptr<Set> set, std::
 }
 
 std::shared_ptr<boost::asio::ssl::context> tls_trusting(const std::string& authority) {
-    auto tls = std::make_shared<boost::asio::ssl::context>(boost::asio::ssl::context::tls_client);
-    ::SSL_CTX_set_min_proto_version(tls->native_handle(), TLS1_2_VERSION);
+    auto tls = std::make_shared<boost::asio::ssl::context>(net::client_tls(false));
     boost::system::error_code wrong;
     tls->add_certificate_authority(boost::asio::buffer(authority), wrong);
     ::ERR_clear_error();
@@ -85,6 +85,10 @@ coord::Task<JwtSignature> KeySets::check(std::string method, KeySource source, J
         known = std::make_shared<Set>();
         for (const auto& text : source.written)
             if (auto key = parse_pem_key(text)) known->keys.push_back(std::move(*key));
+        if (const auto why = net::name_unused_proxy(source.url); !why.empty())
+            coord::logger("agent.acl")
+                .warn(
+                    "keys of an auth method are fetched directly name={} why=\"{}\"", method, why);
         known->source = std::move(source);
     }
     const auto set = known;

@@ -29,11 +29,7 @@ coord::Fallible set_tls(const GivenCredentials& given, ApiCredentials& to) {
     namespace ssl = boost::asio::ssl;
     using boost::asio::buffer;
     const bool has_authority = !given.authority.text.empty();
-    auto tls = has_authority ? ssl::context(ssl::context::tls_client) : net::client_tls();
-    ::SSL_CTX_set_min_proto_version(tls.native_handle(), TLS1_2_VERSION);
-    // As for kubectl, the authority need not be a root.
-    ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(tls.native_handle()),
-                                  X509_V_FLAG_PARTIAL_CHAIN);
+    auto tls = net::client_tls(!has_authority);
     // Otherwise OpenSSL asks the terminal for the password of a key.
     tls.set_password_callback([](std::size_t, auto) { return std::string(); });
     boost::system::error_code error;

@@ -67,11 +67,7 @@ coord::Parsed<std::string> read_consul_token(const std::string& file) {
 coord::Fallible set_consul_tls(const ConsulOptions& options, net::HttpRequest& request) {
     namespace ssl = boost::asio::ssl;
     const bool has_authority = !options.ca_file.empty() || !options.ca_path.empty();
-    auto tls = has_authority ? ssl::context(ssl::context::tls_client) : net::client_tls();
-    ::SSL_CTX_set_min_proto_version(tls.native_handle(), TLS1_2_VERSION);
-    // As for Go, the authority need not be a root.
-    ::X509_VERIFY_PARAM_set_flags(::SSL_CTX_get0_param(tls.native_handle()),
-                                  X509_V_FLAG_PARTIAL_CHAIN);
+    auto tls = net::client_tls(!has_authority);
     // Otherwise OpenSSL asks the terminal for the password of a key.
     tls.set_password_callback([](std::size_t, auto) { return std::string(); });
     boost::system::error_code error;
