@@ -138,6 +138,7 @@ void add_external_checks(const Groups& groups) {
         self.environment.programs,
         external::ExternalChecksOptions{.node = self.node.name,
                                         .is_checker = self.config.checks.external,
+                                        .allows_loopback = self.config.checks.external_loopback,
                                         .shares_outputs = self.config.checks.share_outputs,
                                         .runner = std::move(runner),
                                         .everything = everything}));

@@ -3,6 +3,7 @@
 #include "agent/base/model/addresses.hpp"
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/external_check.hpp"
+#include "agent/base/net/interfaces.hpp"
 #include "agent/consul/query_failover.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/meta_settings.hpp"
@@ -118,13 +119,29 @@ std::optional<agent::InstanceRecord> instance_of(const Api& api, CatalogRegistra
     return instance;
 }
 
-// Such a check examines the hosts that run it, and not the machine.
-bool has_misdirected_check(const agent::NodeRecord* known, const CatalogRegistration& from) {
+// Only an operator's checks may reach the loopback of the hosts that run them.
+void note_source(const Api& api, const Principal& who, std::vector<agent::Check>& checks) {
+    using agent::rights::Access;
+    const auto access = who.rules->find(agent::rights::Resource::operations, "");
+    if (access == Access::write || !api.gate.is_enforcing()) return;
+    for (auto& check : checks)
+        if (runs_from_afar(check.definition)) check.definition.source = agent::Source::node_writer;
+}
+
+// Such a check examines the hosts that run it, and not the machine. Returns nothing if all is well.
+std::string warn_of_loopback(const agent::NodeRecord* known, const CatalogRegistration& from) {
     const auto& node = from.node;
     const auto& address = known != nullptr && node.address.empty() ? known->address : node.address;
-    return (asks_for_checks(node) || (known != nullptr && asks_for_checks(*known))) &&
-           !agent::net::is_loopback_host(address) &&
-           std::ranges::any_of(from.checks, agent::targets_loopback, &agent::Check::definition);
+    const auto found =
+        std::ranges::find_if(from.checks, agent::targets_loopback, &agent::Check::definition);
+    if (found == from.checks.end() ||
+        !(asks_for_checks(node) || (known != nullptr && asks_for_checks(*known))))
+        return {};
+    if (found->definition.source == agent::Source::node_writer)
+        return "a check has a loopback address: if it is new or changed, it is not run until an "
+               "operator registers it, or the hosts that run it set checks.external_loopback";
+    if (agent::net::is_loopback_host(address)) return {};
+    return "a check has a loopback address, so it tests the hosts that run it, and not this node";
 }
 
 // The checks of other services than the registered one come first. If their service is missing,
@@ -225,10 +242,9 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
                 " is not connected, so the tags of its service cannot be changed; to register the "
                 "node without an agent, run 'roster members forget' first");
     auto done = reply(request, json::value(true));
-    if (has_misdirected_check(known ? &known->record : nullptr, registration))
-        done.header.emplace_back(
-            "X-Roster-Warning",
-            "a check has a loopback address, so it tests the hosts that run it, and not this node");
+    note_source(api, *request.principal, registration.checks);
+    if (auto why = warn_of_loopback(known ? &known->record : nullptr, registration); !why.empty())
+        done.header.emplace_back("X-Roster-Warning", std::move(why));
     if (has_check_of_node(registration)) {
         if (!known && registration.node.address.empty())
             co_return plain(400,

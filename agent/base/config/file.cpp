@@ -178,6 +178,7 @@ void read_checks(TableReader& in, ChecksConfig& checks) {
     in.take("enable_local_script_checks", checks.enable_local_script_checks, boolean());
     in.take("share_outputs", checks.share_outputs, boolean());
     in.take("external", checks.external, boolean());
+    in.take("external_loopback", checks.external_loopback, boolean());
     in.take("watch_listeners", checks.watch_listeners, boolean());
     in.take("keep_flapping_out",
             checks.keep_flapping_out,

@@ -56,7 +56,7 @@ coord::Task<PortAnswer> knock_at_port(TestSocket socket, PortTest test) {
     const tcp::endpoint to(boost::asio::ip::make_address(test.to.host, failed), test.to.port);
     const bool is_next_door = test.approach == Approach::knock_next_door;
     if (failed || (is_next_door && to.address().is_v6()) ||  // IPv6 ignores SO_DONTROUTE.
-        (test.reach == net::Reach::outsiders && net::trusts_this_host(to.address())))
+        !net::refuse_address(to.address(), test.reach).empty())
         co_return PortAnswer::untried;
     socket->open(to.protocol(), failed);
     if (!failed) socket->non_blocking(true, failed);

@@ -60,8 +60,9 @@ std::optional<CheckKind> parse_check_kind(std::string_view text);
 
 // Where a service or check was declared: through the API, in a file of this host, by a systemd unit
 // or by a container. Files take precedence each time they are read: they replace registrations of
-// the API with the same id, and restore services that it deregistered.
-enum class Source { api, config, unit, container };
+// the API with the same id, and restore services that it deregistered. An external check is of
+// `node_writer` if its caller was no operator. Otherwise, and if it is older, it is of `api`.
+enum class Source { api, config, unit, container, node_writer };
 
 // Whether the host's administrator has written it. A container's labels may come from its image.
 constexpr bool is_from_file(Source source) {
@@ -76,7 +77,7 @@ struct CheckDefinition {
     std::string name;
     std::string notes;
     std::string service_id;       // empty: a check of the node
-    Source source = Source::api;  // only its own agent knows it
+    Source source = Source::api;  // Other agents know only `node_writer`.
     CheckKind kind = CheckKind::ttl;
 
     std::string http;  // URL

@@ -6,7 +6,7 @@
 // Source:  consul-esm, for the key.
 
 #include "agent/base/model/service.hpp"
-#include "agent/base/net/interfaces.hpp"
+#include "agent/base/net/connect.hpp"
 #include "agent/base/net/target.hpp"
 #include "agent/base/net/url.hpp"
 
@@ -25,12 +25,17 @@ inline bool runs_from_afar(const CheckDefinition& check) {
     return needs_interval(check.kind) && !runs_command(check.kind);
 }
 
-// Whether the check would examine the host that runs it.
-inline bool targets_loopback(const CheckDefinition& check) {
-    if (const auto url = net::parse_url(check.http)) return net::is_loopback_host(url->host);
+// The name or address that the check connects to; empty if it has none.
+inline std::string target_host(const CheckDefinition& check) {
+    if (const auto url = net::parse_url(check.http)) return url->host;
     const auto to = net::parse_target(check.tcp + check.udp + check.h2ping +
                                       check.grpc.substr(0, check.grpc.find('/')));
-    return to && net::is_loopback_host(to->host);
+    return to ? to->host : std::string();
+}
+
+// Whether the check would examine the host that runs it, as far as that is known without a resolver.
+inline bool targets_loopback(const CheckDefinition& check) {
+    return net::spells_loopback(target_host(check));
 }
 
 }  // namespace agent

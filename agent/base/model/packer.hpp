@@ -96,6 +96,11 @@ public:
         put_number((drain.now ? 1U : 0U) | (drain.by.empty() ? 0U : 2U));
         if (!drain.by.empty()) put(drain.by);
     }
+    // Release 0.5.0 refuses a greater number than it knows. It reads a zero of two octets as `api`.
+    void put(Source source) {
+        if (source == Source::node_writer) return put_octets({"\x80\x00", 2});
+        put_number(static_cast<std::uint64_t>(source));
+    }
     void put(const CheckDefinition& check) {
         static const CheckDefinition blank;
         const bool all = younger_members(check) != younger_members(blank);
@@ -169,6 +174,11 @@ public:
         const auto bits = number();
         drain.now = (bits & 1U) != 0;
         if ((bits & 2U) != 0) get(drain.by);
+    }
+    void get(Source& source) {
+        const bool is_long = *at_ == '\x80';
+        source = static_cast<Source>(number());
+        if (is_long) source = Source::node_writer;
     }
     void get(CheckDefinition& check) {
         const bool all = Unpacker(at_).number() == whole_check_mark;

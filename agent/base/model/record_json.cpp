@@ -36,6 +36,7 @@ void put_checks(JsonWriter& out, const auto& record) {
         put_check_fields(out, check, record.external ? Secrets::kept : Secrets::left_out);
         // The first release skips an instance with a type that it does not know.
         out.put("type", format(check.kind <= CheckKind::script ? check.kind : CheckKind::ttl));
+        if (check.source == Source::node_writer) out.put("ofNodeWriter", true);
         put_status(out, status, output_share(record.checks.size()));
         out.close('}');
     }
@@ -46,9 +47,11 @@ void put_checks(JsonWriter& out, const auto& record) {
 std::vector<Check> read_checks(const JsonReader& in, std::string_view service_id) {
     std::vector<Check> out;
     for (const auto& element : in.list("checks")) {
-        out.push_back(read_check(JsonReader(element, in.error())));
+        const JsonReader one(element, in.error());
+        out.push_back(read_check(one));
         auto& definition = out.back().definition;
         definition.service_id = service_id;
+        if (one.flag("ofNodeWriter", false)) definition.source = Source::node_writer;
         if (definition.kind == CheckKind::ttl) definition.kind = kind_of(definition);
     }
     return out;

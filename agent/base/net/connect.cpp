@@ -2,6 +2,7 @@
 
 #include "coord/base/fallible.hpp"
 
+#include <boost/algorithm/string/predicate.hpp>
 #include <boost/asio/error.hpp>
 
 #include <algorithm>
@@ -74,6 +75,28 @@ bool trusts_this_host(const asio::ip::address& given) {
     return v6.is_link_local() || v6 == of_aws || v6 == of_google;
 }
 
+bool leads_to_loopback(const asio::ip::address& address) {
+    const auto plain = unmapped(address);
+    return plain.is_loopback() || plain.is_unspecified();
+}
+
+bool spells_loopback(const std::string& host) {
+    boost::system::error_code is_name;
+    const auto address = asio::ip::make_address(host, is_name);
+    if (!is_name) return leads_to_loopback(address);
+    return boost::iends_with("." + host + (host.ends_with('.') ? "" : "."), ".localhost.");
+}
+
+std::string refuse_address(const asio::ip::address& address, Reach reach) {
+    if (reach >= Reach::outsiders && trusts_this_host(address))
+        return address.to_string() + " is only for checks in this host's files";
+    if (reach == Reach::node_writers && leads_to_loopback(address))
+        return "not run: " + address.to_string() +
+               " is the checker's own loopback, so an operator must register this check, or the "
+               "checker must set checks.external_loopback";
+    return {};
+}
+
 std::string sentence(const boost::system::error_code& error) {
     if (error == asio::error::eof) return "the peer closed the connection";
     auto text = error.message();
@@ -108,9 +131,8 @@ connect(tcp::socket& socket, HostPort to, Reach reach, void (*prepare)(int)) {
     if (!resolved.error.empty()) co_return coord::failure(resolved.error);
     auto last = coord::failure("it has no address");
     for (const auto& endpoint : resolved.endpoints) {
-        if (reach == Reach::outsiders && trusts_this_host(endpoint.address())) {
-            last = coord::failure(endpoint.address().to_string() +
-                                  " is only for checks in this host's files");
+        if (auto why = refuse_address(endpoint.address(), reach); !why.empty()) {
+            last = coord::failure(std::move(why));
             continue;
         }
         boost::system::error_code failed;

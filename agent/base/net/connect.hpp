@@ -30,13 +30,19 @@ namespace agent::net {
 // Returns the error message in lower case, without its category: "connection refused".
 std::string sentence(const boost::system::error_code& error);
 
-// On whose behalf to connect: for the user who started this program, for a file of this host, or
-// for anyone.
-enum class Reach { all, files, outsiders };
+// On whose behalf to connect: for the user who started this program, for a file of this host, for
+// anyone, or for the writer of another machine's node. Each reaches less than the one before.
+enum class Reach { all, files, outsiders, node_writers };
 
 // Whether what listens at the address trusts this host: a link-local address, or the metadata service of
 // a cloud. Outsiders cannot reach it.
 bool trusts_this_host(const boost::asio::ip::address& address);
+// Whether the kernel would connect to this host's loopback: also for 0.0.0.0 and ::ffff:127.0.0.1.
+bool leads_to_loopback(const boost::asio::ip::address& address);
+// The same for a host as it is written, without a resolver: "::1", "LOCALHOST.", "a.localhost".
+bool spells_loopback(const std::string& host);
+// Returns why the address is out of reach; empty if it is not.
+std::string refuse_address(const boost::asio::ip::address& address, Reach reach);
 
 // Returns "10.0.0.1" for ::ffff:10.0.0.1, as a socket for both families reports it.
 std::string plain_address(const boost::asio::ip::address& address);

@@ -81,7 +81,7 @@ std::string find_fault_from_afar(const CheckDefinition& check, const std::string
     if (!runs_from_afar(check) || !check.tag.empty())
         return "a machine without an agent can have only HTTP, TCP, UDP, gRPC and HTTP/2 checks, "
                "without a tag";
-    if (targets_loopback(check) && !net::is_loopback_host(address))
+    if (net::is_loopback_host(target_host(check)) && !net::is_loopback_host(address))
         return "other hosts run the check " + check.id +
                ", so it must name the machine's address, " + address + ", and not loopback";
     return validate(check);
@@ -228,6 +228,7 @@ int register_machine(const Console& console, const ApiClient& api, MachineRegist
         const auto result =
             api.put("/v1/catalog/register", encode_machine(node, {}, wanted.checks));
         if (const auto* failure = std::get_if<ApiFailure>(&result)) return fail(*failure);
+        print_warning(console, "register", std::get<net::HttpReply>(result));
         console.out << "registered the checks of " << printable(node.name) << "\n";
     }
     for (const auto& service : wanted.services)

@@ -26,6 +26,7 @@ struct ProbeResult {
 
 // A check that was registered over HTTP must not reach every address that this host can.
 inline net::Reach reach_of(const CheckDefinition& check) {
+    if (check.source == Source::node_writer) return net::Reach::node_writers;
     return is_from_file(check.source) ? net::Reach::files : net::Reach::outsiders;
 }
 

@@ -59,10 +59,8 @@ public:
 
 private:
     coord::Task<CheckStatus> send_to(udp::endpoint to) {
-        if (reach_of(check_) == net::Reach::outsiders && net::trusts_this_host(to.address()))
-            co_return CheckStatus{Health::critical,
-                                  to.address().to_string() +
-                                      " is only for checks in this host's files"};
+        if (auto why = net::refuse_address(to.address(), reach_of(check_)); !why.empty())
+            co_return CheckStatus{Health::critical, std::move(why)};
         const auto socket = std::make_shared<udp::socket>(io_);
         boost::system::error_code failed;
         socket->connect(to, failed);

@@ -56,13 +56,23 @@ bool keeps_result(const Check& held, const Check& again) {
            held.status.health != Health::critical;
 }
 
-void put_check(std::vector<Check>& checks, const Check& check) {
+// A client may report another status, but it must not change what the check does.
+bool is_unchanged(const CheckDefinition& held, CheckDefinition again) {
+    again.source = held.source;
+    again.initial_status = held.initial_status;
+    return again == held;
+}
+
+void put_check(std::vector<Check>& checks, Check check) {
     const auto same = [&](const Check& c) { return c.definition.id == check.definition.id; };
     const auto found = std::find_if(checks.begin(), checks.end(), same);
-    if (found == checks.end())
-        checks.push_back(check);
-    else if (!keeps_result(*found, check))
-        *found = check;
+    if (found == checks.end()) return checks.push_back(std::move(check));
+    auto& source = check.definition.source;
+    if (found->definition.source == Source::api &&
+        is_unchanged(found->definition, check.definition))
+        source = Source::api;
+    found->definition.source = source;
+    if (!keeps_result(*found, check)) *found = std::move(check);
 }
 
 void remove_check(std::vector<Check>& checks, const std::string& id) {

@@ -11,6 +11,7 @@ struct ChecksConfig {
     bool enable_local_script_checks = true;  // declared in files
     bool share_outputs = false;              // publish whole outputs, not only the first line
     bool external = false;                   // it runs checks of machines without an agent
+    bool external_loopback = false;          // these may reach its loopback, whoever registers them
     bool watch_listeners = true;             // an instance that stops listening leaves the answers
     std::chrono::milliseconds keep_flapping_out{0};  // for so long at most; 0: not at all
 

@@ -19,6 +19,14 @@ TEST(Packed, returns_the_value_also_where_a_field_is_empty_but_its_default_is_no
     EXPECT_EQ(Packed(Check()).unpack(), Check());
 }
 
+TEST(Packed, keeps_every_source_of_a_check) {
+    CheckDefinition check;
+    for (const auto source : {Source::api, Source::container, Source::node_writer}) {
+        check.source = source;
+        EXPECT_EQ(Packed(check).unpack(), check);
+    }
+}
+
 TEST(PackedMap, lists_the_last_value_of_each_key_in_order) {
     using Words = std::vector<std::string>;
     PackedMap<Words> map;

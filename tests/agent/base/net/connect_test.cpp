@@ -87,6 +87,15 @@ TEST(Connect, outsiders_do_not_reach_what_trusts_this_host) {
     EXPECT_FALSE(try_to_connect("127.0.0.1", port, agent::net::Reach::outsiders).failed());
 }
 
+TEST(Connect, knows_the_spellings_of_loopback) {
+    for (const auto* host :
+         {"127.9.9.9", "0.0.0.0", "::", "::1", "::ffff:127.0.0.1", "LocalHost.", "a.localhost"})
+        EXPECT_TRUE(agent::net::spells_loopback(host)) << host;
+    for (const auto* host :
+         {"", "10.0.0.1", "fd00::1", "notlocalhost", "localhost.example", "127.example"})
+        EXPECT_FALSE(agent::net::spells_loopback(host)) << host;
+}
+
 TEST(Connect, the_name_of_an_error_loses_its_capital_but_not_its_meaning) {
     EXPECT_EQ(agent::net::sentence(asio::error::connection_refused), "connection refused");
     EXPECT_NE(agent::net::sentence(asio::error::eof),
