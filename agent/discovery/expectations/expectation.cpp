@@ -37,7 +37,9 @@ with_command(Expectation record, std::optional<std::uint16_t> number, const std:
         const bool has_author = !record.commanded_by.empty() || record.is_commanded_by_right;
         if (number < record.commanded && has_author) return std::nullopt;
         // Except a 0: with its author's rights, the new number would overrule definitions.
-        if (record.commanded == 0 && number > 0) record.commanded_by = by;
+        // So would a lowered number without an author.
+        if (number && (record.commanded == 0 ? number > 0 : number < record.commanded))
+            record.commanded_by = by;
         record.commanded = number;
         return record;
     }

@@ -77,6 +77,9 @@ TEST(Expectation, AnyUserMayLowerANumberWithoutAnAuthorUntilRootSetsIt) {
     const auto old = decode_expectation(R"({"commanded":7})").value.value();
     EXPECT_EQ(with_command(old, 2, "1000@a").value().number(), 2);
     EXPECT_EQ(with_command(old, std::nullopt, "1000@a"), Expectation());
+    auto declared = old;
+    declared.declared = 3;
+    EXPECT_EQ(with_command(declared, 0, "1000@a").value().number(), 3);
 
     const auto roots = decode_expectation(encode(with_command(old, 7, "").value())).value.value();
     EXPECT_FALSE(with_command(roots, 2, "1000@a"));
