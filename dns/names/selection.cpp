@@ -79,6 +79,8 @@ const std::optional<Target>& Candidate::target(const Grammar& grammar) const {
 
 // The nodes of other sites have no names here.
 std::optional<Target> Candidate::target_at(const Grammar& grammar, std::string_view address) const {
+    if (address == choice.instance->address() && has_short_name_of_node(*choice.instance))
+        address = choice.instance->node->record.address;
     return site == nullptr ? find_target(grammar, *choice.instance, address)
                            : find_target(grammar, address);
 }

@@ -228,6 +228,8 @@ class Hostnames(Case):
         self.start()
         self.register("spring", Address="APP1")
         self.expect("spring.service", "A", "127.0.0.9")
+        target = self.ask(self.agent.dns_port, "spring.service.roster.internal", "SRV")[-1]
+        self.assertEqual(self.ask(self.agent.dns_port, target), ["127.0.0.9"])
         self.assertEqual(self.agent.get("/v1/catalog/service/spring").json()[0]["ServiceAddress"], "APP1")
 
     def test_status_names_each_service_that_may_not_be_found_until_it_is_mended(self):

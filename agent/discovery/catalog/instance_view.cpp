@@ -32,15 +32,14 @@ LanAddresses keep_hostname(LanAddresses addresses) {
     return addresses;
 }
 
-// Spring registers the name of its host. No resolver adds a search domain to the target of a CNAME.
+}  // namespace
+
 bool has_short_name_of_node(const InstanceView& instance) {
     const auto address = instance.record.address();
     const auto node = instance.record.node();
     return instance.node && is_same_name(address, node.substr(0, node.find('.'))) &&
            net::is_ip_address(instance.node->record.address);
 }
-
-}  // namespace
 
 LanAddresses lan_addresses(const NodeRecord& node) {
     auto addresses = by_family(node.address);

@@ -64,6 +64,9 @@ static_assert(sizeof(InstanceView) <= 56, "a million of them are held");
 using LanAddresses = std::array<std::string, 2>;
 LanAddresses lan_addresses(const NodeRecord& node);
 LanAddresses lan_addresses(const InstanceView& instance);
+// Spring registers the name of its host. No resolver adds a search domain to the target of a CNAME
+// or of an SRV record, so such an instance has its node's addresses.
+bool has_short_name_of_node(const InstanceView& instance);
 
 // Combines the instance's record with its node, which may be null.
 void attach(InstanceView& instance, std::shared_ptr<const NodeView> node);
