@@ -102,6 +102,15 @@ class Loopback(unittest.TestCase):
         self.assertEqual(self.inside.visits, {})
         self.assertRaises(BlockingIOError, datagrams.recv, 1, socket.MSG_DONTWAIT)
 
+    def test_an_address_that_the_kernel_leads_to_the_loopback_does_not_reach_it(self):
+        """The hook does that with a virtual address."""
+        subprocess.run(["ip", "route", "add", "local", "192.0.2.10", "dev", "lo", "src", "127.0.0.1"], check=True)
+        led = self.enterContext(Site("192.0.2.10"))
+
+        self.register(self.writer, {"http": post(f"http://{led.at}/"), "udp": {"UDP": led.at}})
+
+        self.assertEqual((self.results(), led.visits["/"]), ({"http": "not run", "udp": "not run"}, 0))
+
     def test_neither_the_address_of_the_node_nor_a_later_request_for_checks_opens_it(self):
         self.assertIn(NOT_RUN, self.register(self.writer, {"own": post(f"http://{self.inside.at}/")}, Address="127.0.0.1"))
         self.register(self.writer, {"early": post(f"http://{self.inside.at}/")}, NodeMeta={"external-node": "false"})
@@ -112,10 +121,12 @@ class Loopback(unittest.TestCase):
     def test_a_check_that_is_not_run_neither_passes_nor_removes_its_service(self):
         self.register(self.writer, {"c": post(f"http://{self.inside.at}/", DeregisterCriticalServiceAfter="1s", Timeout="1s",
                                               FailuresBeforeCritical=1000, StartPeriod="1h"),
+                                    "named": post(f"http://inside.example:{self.inside.server_port}/", DeregisterCriticalServiceAfter="1s",
+                                                  Timeout="1s"),
                                     "clock": post(f"http://{self.machine.at}/")}, {"ServiceID": "print", "Status": "passing"})
         self.await_runs(self.machine, "/", 6)
 
-        self.assertEqual(self.results(), {"c": "not run", "clock": "passing"})
+        self.assertEqual(self.results(), {"c": "not run", "named": "not run", "clock": "passing"})
 
     def test_the_check_of_an_operator_runs_until_another_caller_changes_it(self):
         for of, check in (("node", {}), ("service", {"ServiceID": "print"})):

@@ -91,10 +91,12 @@ std::string refuse_address(const asio::ip::address& address, Reach reach) {
     if (reach >= Reach::outsiders && trusts_this_host(address))
         return address.to_string() + " is only for checks in this host's files";
     if (reach == Reach::node_writers && leads_to_loopback(address))
-        return "not run: " + address.to_string() +
-               " is the checker's own loopback, so an operator must register this check, or the "
-               "checker must set checks.external_loopback";
+        return "not run: " + address.to_string() + loopback_is_refused;
     return {};
+}
+
+std::string refuse_source(const asio::ip::address& address, Reach reach) {
+    return unmapped(address).is_loopback() ? refuse_address(address, reach) : std::string();
 }
 
 std::string sentence(const boost::system::error_code& error) {
@@ -139,7 +141,13 @@ connect(tcp::socket& socket, HostPort to, Reach reach, void (*prepare)(int)) {
         reopen(socket, endpoint.protocol(), reach, failed);
         if (!failed && prepare != nullptr) prepare(socket.native_handle());
         if (!failed) std::tie(failed) = co_await socket.async_connect(endpoint, coord::use_tuple);
-        if (!failed) co_return coord::Fallible();
+        if (!failed) {
+            // The hook may have led a virtual address to the loopback.
+            auto why = refuse_source(socket.local_endpoint(failed).address(), reach);
+            if (why.empty()) co_return coord::Fallible();
+            socket.close(failed);
+            co_return coord::failure(std::move(why));
+        }
         const bool is_errno = failed.category() == boost::system::system_category();
         last =
             coord::failure(sentence(failed), static_cast<std::errc>(is_errno ? failed.value() : 0));

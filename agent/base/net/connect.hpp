@@ -43,6 +43,12 @@ bool leads_to_loopback(const boost::asio::ip::address& address);
 bool spells_loopback(const std::string& host);
 // Returns why the address is out of reach; empty if it is not.
 std::string refuse_address(const boost::asio::ip::address& address, Reach reach);
+// The same for the local address of a connected socket, which shows where a virtual address has led.
+std::string refuse_source(const boost::asio::ip::address& address, Reach reach);
+// In those messages. The result of a check has only its health and a message.
+inline constexpr const char* loopback_is_refused =
+    " is the checker's own loopback, so an operator must register this check, or the checker must "
+    "set checks.external_loopback";
 
 // Returns "10.0.0.1" for ::ffff:10.0.0.1, as a socket for both families reports it.
 std::string plain_address(const boost::asio::ip::address& address);

@@ -65,6 +65,9 @@ private:
         boost::system::error_code failed;
         socket->connect(to, failed);
         if (failed) co_return CheckStatus{Health::critical, net::sentence(failed)};
+        const auto source = socket->local_endpoint(failed).address();
+        if (auto why = net::refuse_source(source, reach_of(check_)); !why.empty())
+            co_return CheckStatus{Health::critical, std::move(why)};
         // Otherwise the kernel reports a closed port, but not an unreachable host: see udp(7).
         constexpr int on = 1;
         ::setsockopt(socket->native_handle(), IPPROTO_IP, IP_RECVERR, &on, sizeof on);
