@@ -20,10 +20,12 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <optional>
 #include <tuple>
+#include <unistd.h>
 
 namespace agent::cli {
 namespace {
@@ -420,6 +422,10 @@ std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run 
             throw CLI::RequiredError("ID, --unit, --node, --all or --site");
         choice.command = [options, run, is_unit, &console = choice.console] {
             const auto begin = Clock::now();
+            // The PATH of a unit may lack systemctl, or have folders that the unit's user can write.
+            // The last folder is that of NixOS.
+            if (std::getenv("SERVICE_RESULT") != nullptr && ::geteuid() == 0)
+                ::setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin", 1);
             if (const auto limit = find_stop_limit()) options->end = begin + *limit;
             if (options->stopping) renew_stop_commands(console, options->unit, options->end);
             const int code =

@@ -209,7 +209,9 @@ void renew_stop_commands(const Console& console,
         return run_to_end(command,
                           std::chrono::ceil<milliseconds>(*end - std::chrono::steady_clock::now()));
     };
-    const auto files = run({"systemctl", "cat", "--", unit}).output;
+    const auto [unread, files] = run({"systemctl", "cat", "--", unit});
+    if (!unread.empty())
+        complain(console, "drain", {exit_ok, "warning: its ExecStop= may be old: " + unread});
     if (files.find(drop_in_mark) == std::string::npos) return;
     const auto in_force = stop_commands(files, std::string(renewal_name) + "~");
     const auto drain = in_force.substr(0, in_force.find('\n') + 1);
@@ -245,7 +247,9 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
     const auto unit = run_to_end({"systemctl", "cat", "--", name});
     if (!unit.error.empty()) return complain(console, "register", {exit_not_found, unit.error});
     const auto file = printable(find_declaring_file(names));
-    const bool only_drains = !file.empty() && service == ServiceDefinition();
+    // The same command must not remove the service that it has made before.
+    const bool has_section = unit.output.find(drop_in_mark + section) != std::string::npos;
+    const bool only_drains = !file.empty() && service == ServiceDefinition() && !has_section;
     const auto path = drop_in_path(name);
     try {
         write_unit_file(path,
@@ -254,8 +258,9 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
         // Earlier releases wrote the file under the name that they were given.
         std::error_code stays;
         for (const auto& alias : names)
-            if (!fs::equivalent(drop_in_path(alias), path, stays))
-                remove_unit_file(drop_in_path(alias), stays);
+            if (!fs::equivalent(drop_in_path(alias), path, stays) &&
+                remove_unit_file(drop_in_path(alias), stays))
+                console.out << "removed " << drop_in_path(alias).string() << "\n";
         remove_renewals(name);
     } catch (const std::system_error& error) {
         return say_refusal(console, "register", error.code(), error.what());
@@ -269,8 +274,10 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
         return exit_ok;
     }
     if (!file.empty())
-        console.err << "roster register: warning: " << file << " declares a service of " << name
-                    << " as well. To add only the drain, give --unit without other options\n";
+        console.err
+            << "roster register: warning: " << file << " declares a service of " << name
+            << " as well. To have only that one, run 'roster deregister --unit', and then give "
+               "--unit without other options\n";
     return await_registered(console, api, name);
 }
 
