@@ -134,6 +134,30 @@ class Declarations(UnitHost):
         self.serves(8080, "shop")
         self.assertEqual((self.ports(), self.problems()), ([], {}))
 
+    def test_the_repeated_command_keeps_its_service_and_its_port_beside_that_of_a_file(self) -> None:
+        self.start("web", ports="8080 9100")
+        self.do("roster register --unit web")
+        self.serves(8080)
+        self.declare('name = "web-metrics"\nunit = "web.service"\nport = 9100')
+        self.do("touch /run/open-9100")
+        self.serves(9100, "web-metrics")
+
+        self.do("roster register --unit web; systemctl restart roster; roster ready --wait 60s")
+
+        wait_until("it has seen both ports", lambda: "unit_port_doubtful" in self.problems(), 20)
+        self.serves(8080)
+
+    def test_the_drain_runs_no_program_from_the_path_of_the_unit(self) -> None:
+        self.host.write("/opt/own/systemctl", "#!/bin/sh\n>/run/has-run\n")
+        self.do("chmod +x /opt/own/systemctl")
+        self.start("web", "Environment=PATH=/opt/own")
+        self.do("roster register --unit web")
+        self.write("web", "Environment=PATH=/opt/own\nExecStop=/usr/bin/touch /run/has-stopped")
+
+        self.do("systemctl stop web")
+
+        self.assertEqual(self.do("echo /run/has-*"), "/run/has-stopped\n")
+
     def test_a_running_unit_waits_for_its_listener(self) -> None:
         for name, port in (("web", 8081), ("api", 8082)):
             self.start(name, ports=f"{port} 8083")

@@ -105,8 +105,7 @@ void FollowedUnits::restore(const ServiceDefinition& service) {
     auto& followed = units_[service.unit];
     followed.ids.insert(service.id);
     followed.restored.insert(service.id);
-    followed.port = service.port;
-    remember_port(service.unit, service.port);
+    followed.restored_ports[service.id] = service.port;
     followed.failure = "its unit " + service.unit + " ended while its agent was not running";
     followed.open_ports.insert(service.port);
     owners_[service.id] = service.unit;
@@ -394,6 +393,12 @@ void FollowedUnits::offer(const std::string& name, Followed& followed) {
             continue;
         }
         followed.needs_ports = followed.needs_ports || service.port == 0;
+        // Another service of the unit may have a port that was declared, not found.
+        if (const auto known = followed.restored_ports.extract(service.id);
+            known && service.port == 0 && !followed.has_settled) {
+            followed.port = known.mapped();
+            remember_port(name, followed.port);
+        }
         if (service.port == 0) service.port = followed.port;
         const auto other = offerer_of(service, name);
         if (!other.empty()) {

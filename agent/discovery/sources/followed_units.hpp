@@ -81,6 +81,7 @@ private:
         std::set<std::string> ids;                  // of its services
         std::set<std::string>
             restored;  // those of them whose declaration was not seen since the start
+        std::map<std::string, std::uint16_t> restored_ports;  // by id
         std::uint32_t failures = 0;
         std::string failure;        // since it was last active; empty: it has not failed
         std::string complaint;      // the last one
