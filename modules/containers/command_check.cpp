@@ -2,9 +2,12 @@
 #include "modules/containers/command_check.hpp"
 
 #include "agent/base/config/settings/services.hpp"
+#include "agent/base/config/texts.hpp"
+#include "agent/base/config/unit_file.hpp"
 #include "agent/base/host/local_socket.hpp"
 #include "agent/base/host/root_helper.hpp"
 #include "agent/base/host/trusted_config.hpp"
+#include "agent/base/host/writers.hpp"
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/check_rules.hpp"
 #include "agent/base/model/field_reader.hpp"
@@ -32,6 +35,7 @@ namespace agent::containers {
 namespace {
 
 constexpr std::chrono::seconds permission_lasts{10};
+constexpr const char* own_units = "/etc/systemd/system";
 
 class CommandDuty {
 public:
@@ -82,7 +86,25 @@ private:
             declare(file.node_checks);
             for (const auto& service : file.services) declare(service.checks);
         }
+        std::error_code error;
+        for (std::filesystem::recursive_directory_iterator entry(own_units, error), end;
+             !error && entry != end;
+             entry.increment(error))
+            declare_from_unit(entry->path(), doubt);
         return doubt;
+    }
+
+    void declare_from_unit(const std::filesystem::path& path, std::string& doubt) {
+        const auto unit = path.extension() == ".conf" ? path.parent_path().stem() : path.filename();
+        if (unit.extension() != ".service") return;
+        const auto read = config::read_text(path);
+        const auto* file = std::get_if<config::ConfigText>(&read);
+        if (file == nullptr) return;
+        const auto service = config::read_unit_files(unit, {{path, file->text}}).service;
+        if (!service) return;
+        const auto trusted = host::check_writers(path);
+        if (!trusted.failed()) declare(service->checks);
+        if (trusted.failed() && doubt.empty()) doubt = trusted.why();
     }
 
     void declare(const std::vector<CheckDefinition>& checks) {

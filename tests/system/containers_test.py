@@ -282,6 +282,16 @@ class OnBothEngines:
         self.assertIn("no file owned by root", done.stdout)
         self.assertNotIn("undeclared", self.engine.run("exec", "box", "sh", "-c", "echo /*").stdout)
 
+    def test_a_check_of_a_unit_runs_a_command_in_a_container(self):
+        self.host.start("box", script=IDLE)
+        self.engine.host.write("/etc/systemd/system/boxed.service", "[Service]\nExecStart=sleep 1h\n")
+        self.host.run("systemctl", "start", "boxed")
+        self.addCleanup(self.host.run, "systemctl", "stop", "boxed")
+
+        self.host.run(ROSTER, "register", "--unit=boxed", "--port=9", "--check-container=box", "--check-command=hostname", "--interval=1s")
+
+        wait_until("the command passes", lambda: ("docker", "passing") in [(one["Type"], one["Status"]) for one in self.host.get("agent/checks").values()])
+
     def test_with_script_checks_labels_and_flags_name_a_command_in_a_container(self):
         self.host.configure("[checks]\nenable_script_checks = true")
         self.host.start("web1", "--publish=80", "--env=SERVICE_NAME=web", "--env=SERVICE_CHECK_CMD=test -e /well || exit 2", "--env=SERVICE_CHECK_INTERVAL=1s")
