@@ -6,6 +6,7 @@
 // Holds:   no port is 0. A URL stands for its host. Other text that is no address names no port.
 //          Names and numbers may occur twice.
 
+#include "agent/base/net/interfaces.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
 
 #include <cstdint>
@@ -23,8 +24,12 @@ struct OfferedPort {
     [[nodiscard]] bool is_of_mesh() const {
         return !address.empty() && (name == "virtual" || name == "consul-virtual");
     }
+    // For the clients on other hosts, a loopback address would be their own host.
     [[nodiscard]] LanAddresses addresses(const InstanceView& instance) const {
-        return address.empty() ? lan_addresses(instance) : LanAddresses{address};
+        const bool is_own =
+            address.empty() || (net::is_loopback_host(address) &&
+                                !net::is_loopback_host(std::string(instance.address())));
+        return is_own ? lan_addresses(instance) : LanAddresses{address};
     }
 };
 

@@ -52,8 +52,8 @@ std::optional<RankedTarget> rank_target(const catalog::Choice& choice,
     boost::system::error_code other;
     const auto ipv4 = boost::asio::ip::make_address_v4(at.addresses(instance)[0], other);
     if (other || rules.range.contains(ipv4.to_uint())) return std::nullopt;
-    // Another site must not lead connections to this host.
-    if (choice.site != nullptr && !at.address.empty() && ipv4.is_loopback()) return std::nullopt;
+    // Of another site's instance, only its own addresses have been checked.
+    if (choice.site != nullptr && !at.address.empty()) return std::nullopt;
     const auto weight = catalog::weight_of(instance);
     const auto& unreachable = rules.unreachable.endpoints;
     const bool is_unreachable = unreachable.contains({ipv4, at.port}) ||
@@ -93,9 +93,12 @@ Redirection choose_targets(net::Ipv4 address,
         if (const auto target = rank_target(choice, rules)) usable.push_back(*target);
         std::set seen{choice.instance->record.port()};
         for (const auto& each : catalog::named_ports(*choice.instance)) {
-            if (each.is_of_mesh() || !seen.insert(each.port).second) continue;
+            if (each.is_of_mesh() || seen.contains(each.port)) continue;
             auto& of_port = named[each.port];
-            if (const auto target = rank_target(choice, each, rules)) of_port.push_back(*target);
+            const auto target = rank_target(choice, each, rules);
+            if (!target) continue;
+            of_port.push_back(*target);
+            seen.insert(each.port);
         }
     }
     for (const auto& each : usable)

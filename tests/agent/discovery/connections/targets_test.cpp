@@ -74,6 +74,20 @@ TEST_F(TargetChoice, takes_the_weight_0_only_if_there_is_no_other) {
     EXPECT_EQ(ports({weightless}).first, Ports{1});
 }
 
+TEST_F(TargetChoice, a_tagged_address_that_no_client_can_use_gives_way_to_the_instance) {
+    auto web = *support::make_service("web", {{host, "", 9000}});
+    support::change_record(support::edit(web)->at(0), [](auto& record) {
+        record.service.ports = {{"admin", 9001}};
+        record.service.tagged_addresses = {{"named", {"db.example", 9001}},
+                                           {"grpc", {"grpc://127.0.0.1:9002", 0}}};
+    });
+
+    const auto chosen = choose_targets(1, web, rules);
+
+    EXPECT_EQ(chosen.at(9001).of_containers, (Targets{{0x0A00'0001, 9001}}));
+    EXPECT_EQ(chosen.at(9002).of_containers, (Targets{{0x0A00'0001, 9002}}));
+}
+
 TEST_F(TargetChoice, a_named_port_leads_only_to_the_instances_that_have_it) {
     auto mq = *support::make_service(
         "mq", {{host, "", 9000}, {host, "", 9100}, {.node = host, .port = 9200, .draining = true}});
