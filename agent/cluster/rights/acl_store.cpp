@@ -150,6 +150,7 @@ struct AclStore::State : std::enable_shared_from_this<State> {
     KeySets keys{client.io()};
     std::multiset<std::string, std::less<>> jwts;  // of the logins, also those being written
     Problems login_problems;
+    bool has_many_logins = false;
     std::int64_t first_end_ms = 0;  // No token of the table ends earlier.
     std::vector<std::function<void(std::shared_ptr<const AclTable>)>> subscribers;
     coord::MetricSet metrics;
@@ -235,7 +236,7 @@ Problems AclStore::State::find_login_problems(std::int64_t now_ms) const {
                        .severity = Severity::soon,
                        .about = name,
                        .next = "curl 'localhost:8500/v1/acl/tokens?authmethod=" + name + "'"});
-    if (logins.entries().size() >= logins_max / 10 * 9)
+    if (has_many_logins)
         all.push_back({.name = "logins_full",
                        .text = "logins have nearly reached their limit of 10,000 tokens: delete "
                                "unused ones, and give their auth method a short MaxTokenTTL",
@@ -292,7 +293,8 @@ void AclStore::State::publish() {
     if (!is_all_new && changes.empty()) return;
     table = std::make_shared<const AclTable>(is_all_new ? read_all() : with_tokens(changes));
     for (const auto& subscriber : subscribers) subscriber(table);
-    if (is_all_new) sweeping.wake();
+    const bool has_many = logins.entries().size() >= logins_max / 10 * 9;
+    if (std::exchange(has_many_logins, has_many) != has_many || is_all_new) sweeping.wake();
 }
 
 coord::Task<void> AclStore::State::sweep(std::shared_ptr<State> state, coord::Loop::Run run) {
