@@ -100,7 +100,7 @@ private:
         const auto read = config::read_text(path);
         const auto* file = std::get_if<config::ConfigText>(&read);
         if (file == nullptr) return;
-        const auto service = config::read_unit_files(unit, {{path, file->text}}).service;
+        const auto service = config::read_unit_files(unit.string(), {{path, file->text}}).service;
         if (!service) return;
         const auto trusted = host::check_writers(path);
         if (!trusted.failed()) declare(service->checks);
