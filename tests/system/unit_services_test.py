@@ -138,7 +138,7 @@ class Declarations(UnitHost):
         self.start("web", ports="8080 9100")
         self.do("roster register --unit web")
         self.serves(8080)
-        self.declare('name = "web-metrics"\nunit = "web.service"\nport = 9100')
+        self.declare('name = "web-metrics"\nid = "web-metrics"\nunit = "web.service"\nport = 9100')
         self.do("touch /run/open-9100")
         self.serves(9100, "web-metrics")
 

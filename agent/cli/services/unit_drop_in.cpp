@@ -249,11 +249,11 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
     const auto file = printable(find_declaring_file(names));
     // The same command must not remove the service that it has made before.
     const bool has_section = unit.output.find(drop_in_mark + section) != std::string::npos;
-    const bool only_drains = !file.empty() && service == ServiceDefinition() && !has_section;
+    const bool only_drains = !file.empty() && service == ServiceDefinition();
     const auto path = drop_in_path(name);
     try {
         write_unit_file(path,
-                        (only_drains ? "" : section) +
+                        (only_drains && !has_section ? "" : section) +
                             write_service(stop_commands(unit.output, drop_in_name)));
         // Earlier releases wrote the file under the name that they were given.
         std::error_code stays;
@@ -271,13 +271,13 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
         return complain(console, "register", {exit_failed, reloaded.error});
     if (only_drains) {
         console.out << file << " declares the service; it is drained before " << name << " stops\n";
+        if (has_section)
+            console.out << "its earlier registration stays, unless the file uses the same id\n";
         return exit_ok;
     }
     if (!file.empty())
-        console.err
-            << "roster register: warning: " << file << " declares a service of " << name
-            << " as well. To have only that one, run 'roster deregister --unit', and then give "
-               "--unit without other options\n";
+        console.err << "roster register: warning: " << file << " declares a service of " << name
+                    << " as well. To add only the drain, give --unit without other options\n";
     return await_registered(console, api, name);
 }
 
