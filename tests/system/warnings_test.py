@@ -119,6 +119,12 @@ class Keys(WithAgent):
         self.roster("kv", "put", "/app/color", "red")
         self.assertEqual([self.watch(key) for key in ("/app/", "/app/color", "app/", "later")], [""] * 4)
 
+    def test_export_says_that_it_leaves_the_slash_out(self):
+        self.roster("kv", "put", "/app/color", "red")
+
+        self.assertRegex(self.roster("kv", "export", "/app/").stderr, "warning: .*slash")
+        self.assertIn('"/app/color"', self.roster("kv", "export", "//app/").stdout)
+
     def test_other_commands_warn_too_and_use_the_key_as_it_is(self):
         self.assertIn("slash", self.roster("run", "--env", "A=/a", "--", "true", code=4).stderr)
         for words in (("kv", "list", "/a"), ("kv", "edit", "/a"), ("run", "--key", "/b", "--", "true"), ("kv", "put", "/a", "1")):

@@ -266,6 +266,9 @@ int export_keys(const Console& console, const KvOptions& options) {
     const ApiClient api(options.http_addr);
     // As for Consul, "/" means all keys.
     const auto prefix = options.key.substr(options.key.starts_with('/') ? 1 : 0);
+    if (!prefix.empty() && prefix != options.key && !prefix.starts_with('/'))
+        warn_of_kv(console,
+                   "the leading slash is left out: if your keys begin with one, write it twice");
     KeySpool spool(KeySource::api);
     const auto result = api.download(path_of_key(prefix) + "?recurse",
                                      [&](std::string_view piece) { return spool.add(piece); });
