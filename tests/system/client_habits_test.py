@@ -86,6 +86,15 @@ class TaggedAddresses(Case):
 
 
 class NamedPorts(Case):
+    def test_a_wildcard_and_a_url_on_loopback_stand_for_the_address_of_the_instance(self):
+        self.start()
+        texts = ("grpc://0.0.0.0:9001", "grpc://[::]:9001", "grpc://:9001", "0.0.0.0:9001", "grpc://127.0.0.1:9001")
+        self.register("hello", Address="10.0.0.7", TaggedAddresses={f"p{i}": {"Address": text} for i, text in enumerate(texts)}
+                      | {"own": {"Address": "app1", "Port": 9002}})
+        for i in range(len(texts)):
+            self.expect(f"_p{i}._tcp.hello.service", "SRV", "1 1 9001 0a000007.addr")
+        self.expect("_own._tcp.hello.service", "A", "127.0.0.9")
+
     def test_a_url_names_a_port_at_its_host(self):
         self.start()
         self.register("hello", TaggedAddresses={
