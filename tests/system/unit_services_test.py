@@ -147,6 +147,17 @@ class Declarations(UnitHost):
         wait_until("it has seen both ports", lambda: "unit_port_doubtful" in self.problems(), 20)
         self.serves(8080)
 
+    def test_a_registered_unit_moves_to_a_file_and_a_pattern_is_refused(self) -> None:
+        self.start("web")
+        self.do("roster register --unit web --port 8080 --tag old")
+        self.declare('name = "shop"\nid = "shop"\nunit = "web.service"\nport = 8080')
+
+        self.do("roster register --unit web")
+
+        self.serves(8080, "shop")
+        wait_until("the first service is gone", lambda: not self.ports())
+        self.assertEqual(self.host.run(ROSTER, "register", "--unit", "w*", check=False).returncode, 2)
+
     def test_the_drain_runs_no_program_from_the_path_of_the_unit(self) -> None:
         self.host.write("/opt/own/systemctl", "#!/bin/sh\n>/run/has-run\n")
         self.do("chmod +x /opt/own/systemctl")

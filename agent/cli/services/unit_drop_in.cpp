@@ -239,6 +239,11 @@ void renew_stop_commands(const Console& console,
 }
 
 int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinition service) {
+    if (service.unit.find_first_of("*?[") != std::string::npos)
+        return complain(
+            console,
+            "register",
+            {exit_usage, "--unit takes one unit or template: only a file can have a pattern"});
     const auto names = find_unit_names(std::exchange(service.unit, {}));
     const auto& name = names.front();
     const auto section = config::write_section(service);
@@ -248,7 +253,8 @@ int write_drop_in(const Console& console, const ApiClient& api, ServiceDefinitio
     if (!unit.error.empty()) return complain(console, "register", {exit_not_found, unit.error});
     const auto file = printable(find_declaring_file(names));
     // The same command must not remove the service that it has made before.
-    const bool has_section = unit.output.find(drop_in_mark + section) != std::string::npos;
+    const bool has_section =
+        unit.output.find(drop_in_mark + section + "[Unit]") != std::string::npos;
     const bool only_drains = !file.empty() && service == ServiceDefinition();
     const auto path = drop_in_path(name);
     try {
