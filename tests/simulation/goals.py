@@ -15,7 +15,8 @@ SITUATIONS = {"a lock was taken", "a drain waited for the core", "coreless by dn
 
 # The problems of `roster status` that a long run need not reach, by the reason.
 OUT_OF_REACH = {
-    "it needs systemd": "unit_refused unit_id_taken unit_without_port port_closed process_ended repair_failed repair_refused systemd_unreachable",
+    "it needs systemd": "unit_refused unit_id_taken unit_without_port port_closed process_ended repair_failed repair_refused systemd_unreachable "
+        "unit_port_doubtful unit_without_drain",
     "it needs a real kernel that refuses something": "listeners_unknown hook_failing hook_impaired closing_failed sockets_unknown accept_failing "
         "directory_not_watched name_links_failing",
     "it needs wrong files, labels or rights": "sink_empty configuration_refused file_refused declaration_refused directory_not_read container_refused "
