@@ -475,7 +475,8 @@ read_names(Api& api, const Request& request, std::shared_ptr<const CatalogList> 
     if (options.index == 0 || response.status != 200 || pause.count() <= 0 || api.queries.full())
         co_return response;
     response = {};  // Keeps a parked query small.
-    co_await api.queries.park_until_touched({}, pause, request.on_hangup);
+    const std::string none;
+    co_await api.queries.park_until_touched(none, pause, request.on_hangup);
     options.index = 0;
     co_return co_await read(api, request, options, query);
 }

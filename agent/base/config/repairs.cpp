@@ -1,6 +1,6 @@
 #include "agent/base/config/repairs.hpp"
 
-#include "agent/base/config/unit_file.hpp"
+#include "agent/base/config/unit_syntax.hpp"
 
 #include <algorithm>
 #include <map>

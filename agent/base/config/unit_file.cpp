@@ -14,7 +14,6 @@
 #include <algorithm>
 #include <chrono>
 #include <concepts>
-#include <fnmatch.h>
 #include <iterator>
 #include <set>
 #include <type_traits>
@@ -493,30 +492,19 @@ UnitDeclaration read_unit_files(std::string_view unit, const std::vector<UnitFil
 }
 
 std::string find_drain_remover(const std::vector<UnitFile>& files) {
+    constexpr std::string_view drain_command = "roster drain ";
     bool had_drain = false;
     std::string remover;
     for (const auto& [path, text] : files) {
         for (const auto& [section, key, value, number] : read_unit_lines(text)) {
             if (section != "Service" || key != "ExecStop" || !value) continue;
             if (value->empty() && had_drain && remover.empty()) remover = path;
-            if (value->find("roster drain ") == std::string::npos) continue;
+            if (value->find(drain_command) == std::string::npos) continue;
             had_drain = true;
             remover.clear();
         }
     }
     return remover;
-}
-
-std::string match_unit(const std::string& pattern,
-                       const std::string& unit,
-                       const std::vector<std::string>& aliases) {
-    const auto matches = [&](const std::string& name) {
-        return name == pattern || ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
-    };
-    if (matches(unit)) return unit;
-    if (pattern.find_first_of("*?[") < pattern.find('@')) return {};
-    const auto alias = std::ranges::find_if(aliases, matches);
-    return alias == aliases.end() ? "" : *alias;
 }
 
 }  // namespace agent::config

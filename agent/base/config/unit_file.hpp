@@ -41,12 +41,6 @@ std::string write_section(const ServiceDefinition& service);
 // Returns the file whose empty ExecStop= removes the `roster drain` of an earlier one; empty: none.
 std::string find_drain_remover(const std::vector<UnitFile>& files);
 
-// Returns the name of the unit that `unit = PATTERN` means; empty: none. As in systemctl, a wildcard
-// does not match aliases. It may stand for the instance of a template's alias, though.
-std::string match_unit(const std::string& pattern,
-                       const std::string& unit,
-                       const std::vector<std::string>& aliases);
-
 // Replaces %n, %N, %p, %i and %%, as systemd does.
 std::string expand_specifiers(std::string_view text, std::string_view unit);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <fnmatch.h>
 #include <utility>
 
 namespace agent::config {
@@ -162,6 +163,18 @@ std::string quote_word(std::string_view word) {
             quoted += c;
     }
     return quoted + '"';
+}
+
+std::string match_unit(const std::string& pattern,
+                       const std::string& unit,
+                       const std::vector<std::string>& aliases) {
+    const auto matches = [&](const std::string& name) {
+        return name == pattern || ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+    };
+    if (matches(unit)) return unit;
+    if (pattern.find_first_of("*?[") < pattern.find('@')) return {};
+    const auto alias = std::ranges::find_if(aliases, matches);
+    return alias == aliases.end() ? "" : *alias;
 }
 
 }  // namespace agent::config

@@ -28,4 +28,10 @@ std::optional<std::vector<std::string>> split_words(std::string_view value);
 // Quotes the word if split_words() would not return it as it is.
 std::string quote_word(std::string_view word);
 
+// Returns the name of the unit that `unit = PATTERN` means; empty: none. As in systemctl, a wildcard
+// does not match aliases. It may stand for the instance of a template's alias, though.
+std::string match_unit(const std::string& pattern,
+                       const std::string& unit,
+                       const std::vector<std::string>& aliases);
+
 }  // namespace agent::config

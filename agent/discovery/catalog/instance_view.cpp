@@ -1,7 +1,6 @@
 #include "agent/discovery/catalog/instance_view.hpp"
 
 #include "agent/base/net/endpoint.hpp"
-#include "agent/discovery/catalog/any_case.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -37,7 +36,9 @@ LanAddresses keep_hostname(LanAddresses addresses) {
 bool has_short_name_of_node(const InstanceView& instance) {
     const auto address = instance.record.address();
     const auto node = instance.record.node();
-    return instance.node && is_same_name(address, node.substr(0, node.find('.'))) &&
+    const auto name = node.substr(0, node.find('.'));
+    return instance.node && address.size() == name.size() &&
+           fold_case(address) == fold_case(name) &&
            net::is_ip_address(instance.node->record.address);
 }
 

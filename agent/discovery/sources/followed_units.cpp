@@ -1,5 +1,6 @@
 #include "agent/discovery/sources/followed_units.hpp"
 
+#include "agent/base/config/unit_syntax.hpp"
 #include "agent/base/model/shell_word.hpp"
 #include "agent/base/model/unit_transition.hpp"
 

@@ -1,6 +1,7 @@
 #include "agent/base/config/unit_file.hpp"
 
 #include "agent/base/config/file.hpp"
+#include "agent/base/config/unit_syntax.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
