@@ -84,9 +84,7 @@ TEST(ResolverPlan, systemd_networkd_makes_a_link_that_is_asked_for_our_zones_alo
     EXPECT_EQ(text_of(plan, "/etc/systemd/network/50-roster.netdev"),
               "[NetDev]\nName=roster0\nKind=dummy\n");
     const auto network = text_of(plan, "/etc/systemd/network/50-roster.network");
-    EXPECT_NE(network.find("Address=169.254.53.53/32\nScope=host\n"),
-              std::string::npos)
-        << network;
+    EXPECT_NE(network.find("Address=169.254.53.53/32\nScope=host\n"), std::string::npos) << network;
     EXPECT_NE(network.find("\nDNS=127.0.0.1:8600\nDomains=~roster.internal ~10.in-addr.arpa\n"
                            "DNSDefaultRoute=no\n"),
               std::string::npos)
