@@ -42,6 +42,16 @@ void warn_of_name(const Api& api, const std::string& service, Response& response
                  : "\" does not fit in DNS, so DNS cannot answer for it"));
 }
 
+// Returns the response to a registration that succeeds, with its warnings.
+Response warn_of_service(const Api& api, const agent::ServiceDefinition& service) {
+    Response done;
+    warn_of_name(api, service.name, done);
+    join_warning(done, agent::catalog::warn_of_service_meta(service.meta));
+    for (const auto& check : service.checks)
+        join_warning(done, agent::checks::describe_raised_times(check));
+    return done;
+}
+
 // The master decides later, so this tells what it will do. On the agent thread.
 coord::Task<std::string> warn_of_count(Api& api, Who who, agent::ServiceDefinition service) {
     if (api.stores.expectations == nullptr) co_return std::string();
@@ -121,6 +131,17 @@ agent::registry::Verdict refuse_check(Api& api, const Principal& who, const std:
     const auto check = checks.find(id);
     if (check == checks.end()) return {};
     return refuse_check_of(api, who, check->second.definition.service_id);
+}
+
+agent::registry::Verdict
+refuse_definition(Api& api, const Principal& who, const agent::ServiceDefinition& service) {
+    if (auto refused = refuse_name(api, who, service.name)) return refused;
+    // Check ids are unique on the host: a known check moves to this service.
+    for (const auto& check : service.checks) {
+        if (auto refused = refuse_script(api, who, check)) return refused;
+        if (auto refused = refuse_check(api, who, check.id)) return refused;
+    }
+    return {};
 }
 
 struct Deed {
@@ -262,11 +283,7 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
     const auto access = caller.rules->find(agent::rights::Resource::service, service.name);
     if (api.gate.is_enforcing() && access < agent::rights::Access::write)
         service.registered_by = caller.owner().user;
-    Response done;
-    warn_of_name(api, service.name, done);
-    join_warning(done, agent::catalog::warn_of_service_meta(service.meta));
-    for (const auto& check : service.checks)
-        join_warning(done, agent::checks::describe_raised_times(check));
+    auto done = warn_of_service(api, service);
     agent::registry::DrainTarget target{{}, service.id.empty() ? service.name : service.id};
     const auto kept_count = std::make_shared<std::string>();  // a warning; set before the response
     Write write = [&api,
@@ -274,12 +291,7 @@ coord::Task<Response> put_service_register(Api& api, const Request& request) {
                    service = std::move(service),
                    kept_count,
                    replace]() mutable -> coord::Task<agent::registry::Verdict> {
-        if (auto refused = refuse_name(api, *who, service.name)) co_return refused;
-        // Check ids are unique on the host: a known check moves to this service.
-        for (const auto& check : service.checks) {
-            if (auto refused = refuse_script(api, *who, check)) co_return refused;
-            if (auto refused = refuse_check(api, *who, check.id)) co_return refused;
-        }
+        if (auto refused = refuse_definition(api, *who, service)) co_return refused;
         auto owner = who->owner();
         auto verdict = co_await api.stores.registrar.register_service(
             service, agent::Source::api, replace, std::move(owner));

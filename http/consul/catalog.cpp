@@ -134,9 +134,8 @@ std::string warn_of_loopback(const agent::NodeRecord* known, const CatalogRegist
     const auto& address = known != nullptr && node.address.empty() ? known->address : node.address;
     const auto found =
         std::ranges::find_if(from.checks, agent::targets_loopback, &agent::Check::definition);
-    if (found == from.checks.end() ||
-        !(asks_for_checks(node) || (known != nullptr && asks_for_checks(*known))))
-        return {};
+    const bool is_checked = asks_for_checks(node) || (known != nullptr && asks_for_checks(*known));
+    if (found == from.checks.end() || !is_checked) return {};
     if (found->definition.source == agent::Source::node_writer)
         return "a check has a loopback address: if it is new or changed, it is not run until an "
                "operator registers it, or the hosts that run it set checks.external_loopback";

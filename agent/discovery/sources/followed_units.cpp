@@ -224,8 +224,8 @@ bool FollowedUnits::take_ports(const std::string& name, const std::set<std::uint
     // A program may open several ports, one after the other.
     const bool is_settled = ports == followed.ports && (!ports.empty() || followed.has_settled);
     followed.ports = ports;
-    if (followed.looks < looks_before_complaint && ++followed.looks == looks_before_complaint &&
-        ports.empty() && !followed.has_settled) {
+    if (followed.looks <= looks_before_complaint) ++followed.looks;
+    if (followed.looks == looks_before_complaint && ports.empty() && !followed.has_settled) {
         followed.no_port = name + " is not registered: it listens on no port" + advise_port(name);
         complain(followed, followed.no_port);
     }
