@@ -62,6 +62,14 @@ class Metadata(WithAgent):
                         self.assertRegex(warning, "^$" if value == valid else key)
                     self.assertEqual(self.agent.get("/v1/agent/service/web").json()["Meta"], service["Meta"])
 
+    def test_a_key_with_one_mistake_is_named_unless_the_setting_is_there_too(self):
+        for meta, warning in (({"dns_floor": "60"}, "dns_floor.*dns-floor"), ({"DNS-TTL": "5s"}, "DNS-TTL.*dns-ttl"),
+                              ({"dns-priorty": "1"}, "dns-priorty.*dns-priority"), ({"dns_floor": "6", "dns-floor": "60"}, "^$"),
+                              ({"dns-tls": "on", "dns-name": "a", "dns-address": "b"}, "^$")):
+            with self.subTest(meta=meta):
+                self.assertRegex(self.warning("/v1/agent/service/register", {"Name": "web", "Meta": meta}), warning)
+                self.assertEqual(self.agent.get("/v1/agent/service/web").json()["Meta"], meta)
+
     def test_a_node_is_told_of_a_switch_that_is_not_read(self):
         for key in ("external-node", "external-probe"):
             for value, warning in (("yes", key), ("false", "^$")):

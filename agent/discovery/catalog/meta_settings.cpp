@@ -1,8 +1,10 @@
 // Tested by: tests/system/warnings_test.py
 #include "agent/discovery/catalog/meta_settings.hpp"
 
+#include "agent/base/config/spelling.hpp"
 #include "agent/base/model/external_check.hpp"
 #include "agent/discovery/catalog/selection.hpp"
+#include "coord/base/encoding.hpp"
 
 #include <algorithm>
 #include <array>
@@ -51,14 +53,26 @@ constexpr auto settings_of_node = std::to_array<MetaSetting>({
     {"external-probe", is_true_or_false, R"("true" or "false")"},
 });
 
+// Metadata may have any key, so only a key with one mistake counts, such as "dns_floor".
+bool is_misspelt(std::string_view given, std::string_view key) {
+    return given.size() <= key.size() + 1 && given.size() + 1 >= key.size() &&
+           config::edit_distance(given, key) <= 1;
+}
+
 std::string name_ignored(std::span<const MetaSetting> settings,
                          const std::map<std::string, std::string>& meta) {
     std::string line;
-    for (const auto& [key, takes, values] : settings) {
-        const auto found = meta.find(std::string(key));
-        if (found == meta.end() || takes(key, found->second)) continue;
+    const auto add = [&](const std::string& key, const std::string& right) {
         if (!line.empty()) line += "; ";
-        line += "the metadata " + found->first + " is ignored: it must be " + values;
+        line += "the metadata " + coord::printable(key) + " is ignored: it must be " + right;
+    };
+    for (const auto& [key, takes, values] : settings) {
+        if (const auto found = meta.find(std::string(key)); found != meta.end()) {
+            if (!takes(key, found->second)) add(found->first, values);
+            continue;
+        }
+        for (const auto& [given, value] : meta)
+            if (is_misspelt(given, key)) add(given, "spelt " + std::string(key));
     }
     return line;
 }
