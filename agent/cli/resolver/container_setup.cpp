@@ -206,6 +206,12 @@ void tell_of_unchecked_networks(const ResolverSetup& setup, ContainerEngine engi
                          "site's name server\n";
 }
 
+// Whether the link has its address from something other than Roster's unit.
+bool is_link_of_others(const ResolverSetup& setup, const std::vector<HostAddress>& addresses) {
+    return !setup.host.has_link_unit &&
+           std::ranges::count(addresses, link_address, &HostAddress::address) > 0;
+}
+
 }  // namespace
 
 int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
@@ -215,10 +221,7 @@ int set_up_containers(ResolverSetup& setup, ContainerEngine engine) {
     const auto server = plan_server(engine, setup.config, setup.host, addresses);
     const auto plan = plan_containers(setup, engine, server.address);
     if (!plan.value) return fail(plan.error);
-    const bool needs_link =
-        server.address == link_address &&
-        (setup.host.has_link_unit ||
-         std::ranges::count(addresses, link_address, &HostAddress::address) == 0);
+    const bool needs_link = server.address == link_address && !is_link_of_others(setup, addresses);
     const auto link = needs_link ? plan_container_link(setup.host) : ResolverPlan();
     if (setup.options.print_only) {
         print_settings(setup, server.settings);

@@ -82,6 +82,13 @@ bool run_in_order(const Console& console, const std::vector<Command>& commands) 
     });
 }
 
+std::string explain_failed_commands(HostResolver resolver) {
+    if (resolver != HostResolver::systemd_resolved || ::if_nametoindex(link_name) != 0)
+        return "not all commands succeeded";
+    return "cannot create the link roster0, which needs the kernel's module 'dummy' and the "
+           "program 'ip'";
+}
+
 void tell_of_success(const ResolverSetup& setup) {
     const auto& domain = setup.config.domain;
     setup.console.out << "Programs on this host find names below " << domain << ".\n";
@@ -121,16 +128,8 @@ int apply(ResolverSetup& setup,
     tell_of_other_setups(setup, plan);
     if (!runs) tell_commands(console, plan.commands);
     if (!is_tested) return exit_ok;
-    if (runs && !run_in_order(console, plan.commands)) {
-        const bool lacks_link =
-            resolver == HostResolver::systemd_resolved && ::if_nametoindex(link_name) == 0;
-        return put_back(setup,
-                        plan,
-                        runs,
-                        lacks_link ? "cannot create the link roster0, which needs the kernel's "
-                                     "module 'dummy' and the program 'ip'"
-                                   : "not all commands succeeded");
-    }
+    if (runs && !run_in_order(console, plan.commands))
+        return put_back(setup, plan, runs, explain_failed_commands(resolver));
     const auto node = node_name(setup.config);
     const bool has_agent = is_resolv_conf || !ask_agent(agent.server, node).addresses.empty();
     const auto found = has_agent ? prove_host(node, is_resolv_conf ? 2s : 5s) : coord::Fallible();

@@ -362,6 +362,21 @@ int run_for_unit(const Console& console, const DrainOptions& options, Run run) {
          names.front() + " has no service on this host. If it is stopped, give the service's id"});
 }
 
+int run_for_target(const Console& console, DrainOptions& options, Run run) {
+    const auto begin = Clock::now();
+    // The PATH of a unit may lack systemctl, or have folders that the unit's user can write.
+    // The last folder is that of NixOS.
+    if (std::getenv("SERVICE_RESULT") != nullptr && ::geteuid() == 0)
+        ::setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin", 1);
+    if (const auto limit = find_stop_limit()) options.end = begin + *limit;
+    if (options.stopping) renew_stop_commands(console, options.unit, options.end);
+    const int code =
+        options.unit.empty() ? run(console, options) : run_for_unit(console, options, run);
+    // A unit that stops in time has not failed.
+    const bool is_over = options.end && Clock::now() + asking_pause >= *options.end;
+    return is_over ? exit_ok : code;
+}
+
 // A script's variable that is not set must not drain this site instead of another.
 bool has_empty_site(const std::vector<std::string>& words) {
     const auto is_empty = [](const auto& flag, const auto& next) {
@@ -416,23 +431,11 @@ std::shared_ptr<DrainOptions> add_target(CLI::App& command, Choice& choice, Run 
         options->is_site = site->count() > 0;
         if (options->is_site && has_empty_site(choice.words))
             throw CLI::ValidationError("--site", "the name must not be empty");
-        const bool is_unit = !options->unit.empty();
-        if (options->id.empty() && options->node.empty() && !options->all && !is_unit &&
-            !options->is_site)
+        if (options->id.empty() && options->node.empty() && !options->all &&
+            options->unit.empty() && !options->is_site)
             throw CLI::RequiredError("ID, --unit, --node, --all or --site");
-        choice.command = [options, run, is_unit, &console = choice.console] {
-            const auto begin = Clock::now();
-            // The PATH of a unit may lack systemctl, or have folders that the unit's user can write.
-            // The last folder is that of NixOS.
-            if (std::getenv("SERVICE_RESULT") != nullptr && ::geteuid() == 0)
-                ::setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin:/run/current-system/sw/bin", 1);
-            if (const auto limit = find_stop_limit()) options->end = begin + *limit;
-            if (options->stopping) renew_stop_commands(console, options->unit, options->end);
-            const int code =
-                is_unit ? run_for_unit(console, *options, run) : run(console, *options);
-            // A unit that stops in time has not failed.
-            const bool is_over = options->end && Clock::now() + asking_pause >= *options->end;
-            return is_over ? exit_ok : code;
+        choice.command = [options, run, &console = choice.console] {
+            return run_for_target(console, *options, run);
         };
     });
     return options;
