@@ -158,6 +158,17 @@ class Declarations(UnitHost):
         wait_until("the first service is gone", lambda: not self.ports())
         self.assertEqual(self.host.run(ROSTER, "register", "--unit", "w*", check=False).returncode, 2)
 
+    def test_a_file_that_repeats_a_registered_unit_is_reported_until_it_takes_over(self) -> None:
+        self.start("web")
+        self.do("roster register --unit web --port 8081")
+        self.declare('name = "web"\nunit = "web.service"\nport = 8080')
+        wait_until("status names the section", lambda: "[X-Roster]" in self.problems().get("unit_id_taken", ""))
+
+        self.do("roster register --unit web")
+
+        self.serves(8080)
+        wait_until("the problem is gone", lambda: not self.problems())
+
     def test_the_drain_runs_no_program_from_the_path_of_the_unit(self) -> None:
         self.host.write("/opt/own/systemctl", "#!/bin/sh\n>/run/has-run\n")
         self.do("chmod +x /opt/own/systemctl")

@@ -84,6 +84,15 @@ bool starts_container(const host::Unit& unit) {
            (program.starts_with("docker") || program.starts_with("podman") || program == "nerdctl");
 }
 
+std::string
+describe_clash(const std::string& id, const std::string& unit, const std::string& owner) {
+    const auto service = "service \"" + id + "\" of " + unit;
+    if (owner != unit)
+        return service + " is not registered: " + owner + " has a service with this id";
+    return service + " is declared twice with this id, so a file's declaration is not in use: " +
+           "remove one from the files, or from the unit's [X-Roster]";
+}
+
 constexpr std::size_t last_ports_max = 1000;
 constexpr int looks_before_complaint = 10;
 constexpr int container_looks_before_complaint = 60;  // about a minute
@@ -388,8 +397,7 @@ void FollowedUnits::offer(const std::string& name, Followed& followed) {
     for (auto& service : services_of(name, followed)) {
         const auto [owner, is_new] = owners_.emplace(service.id, name);
         if (owner->second != name || !ids.insert(service.id).second) {
-            followed.clash = "service \"" + service.id + "\" of " + name +
-                             " is not registered: " + owner->second + " has a service with this id";
+            followed.clash = describe_clash(service.id, name, owner->second);
             complain(followed, followed.clash);
             continue;
         }
