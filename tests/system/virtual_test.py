@@ -302,14 +302,19 @@ class WithOtherFeatures(Case):
             with socket.socket(type=socket.SOCK_DGRAM) as udp:
                 return {udp.connect_ex((WEB, asked)) or udp.getpeername() for _ in range(100)}
 
+        other = "10.9.0.5"
+        subprocess.run(["ip", "address", "add", f"{other}/32", "dev", "lo"], check=True)
+        self.addCleanup(subprocess.run, ["ip", "address", "delete", f"{other}/32", "dev", "lo"], check=True)
         agent = self.start()
         register(agent, 9000)
         leads_to({9000})
         register(agent, 9000, TaggedAddresses={
-            "admin": {"Port": 9001}, "other": {"Address": "127.0.0.5", "Port": 9002}, "named": {"Address": "db.example", "Port": 9003},
-            "wan": {"Address": "127.0.0.6", "Port": 9004}, "virtual": {"Address": "240.0.0.1", "Port": 9005}})
+            "admin": {"Port": 9001}, "other": {"Address": other, "Port": 9002}, "named": {"Address": "db.example", "Port": 9003},
+            "wan": {"Address": "127.0.0.6", "Port": 9004}, "virtual": {"Address": "240.0.0.1", "Port": 9005},
+            "local": {"Address": "127.0.0.5", "Port": 9007}})
         wait_until("the port is named", lambda: peers(9001) == {(HERE, 9001)})
-        self.assertEqual([peers(port) for port in range(9002, 9006)], [{("127.0.0.5", 9002)}, {REFUSED}, {(HERE, 9000)}, {(HERE, 9000)}])
+        self.assertEqual([peers(port) for port in range(9002, 9006)], [{(other, 9002)}, {REFUSED}, {(HERE, 9000)}, {(HERE, 9000)}])
+        self.assertEqual(peers(9007), {(HERE, 9007)})
 
         register(agent, 9000, TaggedAddresses={"grpc": {"Address": f"grpc://{HERE}:9006", "Port": 9006}})
         wait_until("only the new port is named", lambda: [peers(9001), peers(9006)] == [{(HERE, 9000)}, {(HERE, 9006)}])
