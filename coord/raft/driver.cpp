@@ -408,6 +408,7 @@ void Driver::count_members() {
         for (const auto& member : older.members) {
             const auto is_same = [&](const Member& m) { return m.id == member.id; };
             if (std::none_of(peers_.begin(), peers_.end(), is_same)) peers_.push_back(member);
+            if (member.role == MemberRole::voter) had_vote_.insert(member.id);
         }
     }
 }

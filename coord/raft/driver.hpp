@@ -23,6 +23,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -148,6 +149,8 @@ public:
     // All members of configurations that may turn out to be the last committed one. Accept messages
     // from all of them, because any of them may become the leader.
     [[nodiscard]] const std::vector<Member>& peers() const { return peers_; }
+    // Whether it is a voter in any configuration that was in the log at the start, or came later.
+    [[nodiscard]] bool had_vote(MemberId id) const { return had_vote_.contains(id); }
 
 private:
     struct Outstanding {
@@ -207,6 +210,7 @@ private:
     std::deque<Configuration> configurations_;
     std::vector<Member> members_;
     std::vector<Member> peers_;
+    std::set<MemberId> had_vote_;
 
     ElectionTimeout election_timeout_;
     Time engine_timeout_{};  // the election timeout last set in the engine

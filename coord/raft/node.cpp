@@ -379,6 +379,7 @@ bool Node::hand_over() { return parts_->alive && parts_->replica.hand_over(); }
 void Node::check_disk_space() { parts_->check_disk_space(); }
 DiskSpace Node::disk_space() const { return parts_->replica.disk_space(); }
 std::vector<MemberStatus> Node::members() const { return parts_->replica.members(); }
+bool Node::had_vote(MemberId id) const { return parts_->replica.had_vote(id); }
 void Node::save_snapshot(std::function<void(Result<SavedSnapshot>)> done) {
     if (!parts_->alive) return done(make_error_code(errc::resource_unavailable_try_again));
     parts_->replica.snapshot_now([this,

@@ -82,6 +82,8 @@ public:
     // unknown).
     void change_members(const MemberChange& change, std::function<void(Result<void>)> done);
     [[nodiscard]] std::vector<MemberStatus> members() const;
+    // See Driver::had_vote.
+    [[nodiscard]] bool had_vote(MemberId id) const;
     bool hand_over();  // see Replica::hand_over
     // Calls `done` with an open file that contains everything applied so far. Takes a new snapshot
     // unless the newest is up to date. Fails: std::errc::io_error, resource_unavailable_try_again.

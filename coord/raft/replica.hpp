@@ -158,6 +158,7 @@ public:
     [[nodiscard]] std::uint64_t bytes_since_snapshot() const { return bytes_since_snapshot_; }
     [[nodiscard]] DiskSpace disk_space() const;  // see Node::disk_space
     [[nodiscard]] std::vector<MemberStatus> members() const;
+    [[nodiscard]] bool had_vote(MemberId id) const { return driver_ && driver_->had_vote(id); }
     [[nodiscard]] const ReplicaCounters& counters() const { return counters_; }
 
 private:

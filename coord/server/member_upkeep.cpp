@@ -41,8 +41,6 @@ MemberUpkeep::MemberUpkeep(Surroundings surroundings) : around_(std::move(surrou
 void MemberUpkeep::tick(Time now) {
     const auto standing = around_.standing();
     if (standing.role != Role::leader) lost_since_.clear();
-    for (const auto& status : around_.members())
-        if (status.member.role == MemberRole::voter) had_vote_.insert(status.member.id);
     if (ordering_ || !standing.is_current) return;
     if (auto moved = now >= retry_at_ ? report_move() : std::nullopt) {
         retry_at_ = now + retry;
@@ -149,7 +147,7 @@ MemberPlans MemberUpkeep::revise(MemberPlans plans, const std::optional<Loss>& l
         if (!around_.invited || goal_of(plans, member) == Goal::voter) continue;
         if (voters == 1)
             plans[member.id] = {Goal::invited};
-        else if (had_vote_.contains(member.id))
+        else if (around_.had_vote(member.id))
             plans.try_emplace(member.id, MemberPlan{Goal::demoted});
     }
     for (const auto& server : newcomers())

@@ -20,7 +20,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +32,7 @@ public:
     struct Surroundings {
         std::function<Standing()> standing;
         std::function<std::vector<MemberStatus>()> members;
+        std::function<bool(MemberId)> had_vote;  // Such a stand-by was demoted by an operator.
         std::function<std::vector<Member>()> waiting;
         std::function<Member()> self;  // with its actual address; an empty address changes nothing
         std::function<void(MembershipOrder, MemberOrders::Done)> order;
@@ -72,7 +72,6 @@ private:
     std::string last_refusal_;  // as last logged, to avoid repeating it
     Time retry_at_{};
     std::map<MemberId, Time> lost_since_;
-    std::set<MemberId> had_vote_;  // if they are stand-bys now, an operator has demoted them
 };
 
 }  // namespace coord

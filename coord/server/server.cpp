@@ -266,6 +266,7 @@ MemberUpkeep::Surroundings Server::Parts::upkeep_surroundings() {
     if (links && options.peers->names_members) invited = [this] { return links->newcomers(); };
     return {[this] { return node.standing(); },
             [this] { return node.members(); },
+            [this](MemberId id) { return node.had_vote(id); },
             [this] { return links ? links->waiting() : std::vector<Member>(); },
             [this] {
                 return Member{node.id(), links ? links->address() : std::string()};

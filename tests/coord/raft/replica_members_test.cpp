@@ -79,6 +79,22 @@ TEST_F(ReplicaMembersTest, a_voter_that_is_demoted_is_not_needed_for_a_majority)
     EXPECT_TRUE(cluster.all_have({"alone"}));
 }
 
+TEST_F(ReplicaMembersTest, a_member_that_restarts_knows_which_stand_by_was_demoted) {
+    ListCluster cluster(3);
+    const auto added = cluster.add_empty();
+    ASSERT_TRUE(cluster.change({add, cluster.at(added).id, cluster.at(added).address}));
+    ASSERT_TRUE(cluster.change({demote, cluster.at(2).id}));
+
+    cluster.kill(1);
+    cluster.start(1);
+    cluster.propose("after");
+    ASSERT_TRUE(cluster.all_have({"after"}));
+
+    EXPECT_EQ(count_voters(cluster.at(1).node->members()), 2U);
+    EXPECT_TRUE(cluster.at(1).node->had_vote(cluster.at(2).id));
+    EXPECT_FALSE(cluster.at(1).node->had_vote(cluster.at(added).id));
+}
+
 TEST_F(ReplicaMembersTest, a_leader_can_be_removed_and_replaced) {
     ListCluster cluster(3);
     const auto old = cluster.elect();

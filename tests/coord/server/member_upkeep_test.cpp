@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <optional>
+#include <set>
 
 namespace coord {
 namespace {
@@ -39,6 +40,7 @@ struct MemberUpkeepTest : testing::Test {
     std::vector<MemberStatus> members{member_status(1, MemberRole::voter, true),
                                       member_status(2, MemberRole::voter, true),
                                       member_status(3, MemberRole::voter, true)};
+    std::set<MemberId> earlier_voters;
     std::vector<Member> waiting;
     std::vector<MembershipOrder> orders;
     MemberOrders::Done done;
@@ -47,6 +49,7 @@ struct MemberUpkeepTest : testing::Test {
     MemberUpkeep::Surroundings surroundings{
         [this] { return standing; },
         [this] { return members; },
+        [this](MemberId id) { return earlier_voters.contains(id); },
         [this] { return waiting; },
         [this] { return self; },
         [this](MembershipOrder order, MemberOrders::Done given) {
@@ -241,7 +244,10 @@ TEST_F(MemberUpkeepTest, invited_servers_are_promoted_in_pairs) {
     tick_at(10s);
     EXPECT_TRUE(orders.empty());
     members[2].member.role = MemberRole::standby;
+    earlier_voters = {members[2].member.id};
+    elect_another_leader();
     tick_at(11s);
+    earlier_voters.clear();  // The next leader's log begins later.
     elect_another_leader();
     tick_at(12s);
     EXPECT_TRUE(orders.empty()) << "an operator has taken its vote";

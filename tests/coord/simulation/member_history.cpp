@@ -70,6 +70,7 @@ private:
     MemberUpkeep upkeep_{
         {[this] { return seat_.replica->standing(); },
          [this] { return seat_.replica->members(); },
+         [this](MemberId id) { return seat_.replica->had_vote(id); },
          [this] { return waiting(); },
          [this] {
              return Member{seat_.id(), ""};
