@@ -20,7 +20,7 @@ import fleet
 import goals
 import outage_judge
 import sites
-from comparisons import read_addresses
+from comparisons import list_voters, read_addresses
 from guarantees import Settings
 from history import CRASH, Outcome, play
 from known import KNOWN
@@ -302,6 +302,24 @@ class Mended(unittest.TestCase):
 
         with mock.patch.dict(KINDS, revoke=revoke):
             self.assert_holds(make(("revoke", 1, 1, 0), sites=((4, 3),), features=["invited"]))
+
+    def test_a_leader_that_demotes_itself_while_the_others_reboot_stays_a_stand_by(self):
+        async def demote(turn):
+            leader, *others = turn.site.servers
+            turn.site.has_stand_by = True
+            with faults.host_fault(turn.world, turn.site.servers):
+                for server in others:
+                    server.power_off()
+                demotion = turn.world.simulator.spawn(leader.roster("servers", "demote", leader.name, "--yes"))
+                await asyncio.sleep(0.1)
+                for server in others:
+                    server.power_on()
+                turn.world.compare("the exit code", (await demotion).code, 0)
+                await asyncio.sleep(10)
+            turn.world.compare("the voters", list_voters(await leader.read("/v1/roster/overview")), [server.name for server in others])
+
+        with mock.patch.dict(KINDS, demote=demote):
+            self.assert_holds(make(("demote", 1, 1, 0), sites=((3, 3),), features=["invited"]))
 
     def test_a_service_that_has_gone_with_the_last_link_is_reported(self):
         async def unlink(turn):
