@@ -126,7 +126,7 @@ class Client:
                 was_taken_out = truth.has_core(self.host) and instance.host.address in before and truth.reaches(self.host, instance.host, instance.port)
                 knows_role = instance.host is self.host or truth.is_settled(self.host) or was_taken_out
                 if instance.service == self.service and instance.host.address not in self.addresses and knows_role:
-                    instance.left_out[self.host] = world.now
+                    instance.left_out.setdefault(self.host, []).append(world.now)
             self.expires = world.now + (0 if not self.addresses else ttl - 0.1 if self.way == "dns" else math.inf)
         return [(address, self.port) for address in self.addresses]
 

@@ -289,7 +289,8 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
             since += world.plan.settings.time(event, "status") if event == "unreachable" else math.inf if request.way == "connection" else 0
     since = max(since, recovery)
     if (event == "role" and request.way != "connection" and (target.host.site is site or find_age(target) > recovery)
-            and target.left_out.get(client, 0) > max(target.changed, client.changed, site.core_changed * bool(site.restored))):
+            and any(max(target.changed, client.changed, site.core_changed * bool(site.restored)) < at <= request.begun
+                    for at in target.left_out.get(client, []))):
         since = target.changed if client is not target.host else since  # Nothing excuses that a host gives back a role which it has seen end.
     is_hurt = not living and is_hurt_by_drain(request, client, target, concerned)
     on_purpose = site.is_drained is not False or any(map(is_out_on_purpose, concerned)) or any(world.now < each.host.job_until for each in concerned)
@@ -302,6 +303,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     facts |= list_source_facts(concerned)
     facts |= {"unaware of a full core"} if may_overlook_full_core(client) else set()
     facts |= {"flapping pod"} if target and target.service == "pod" and is_flapping(target) else set()
+    facts |= {"flapping in another site" for instance in concerned if instance.host.site is not site and is_flapping(instance)}
     facts |= {"hurt by a drain"} if is_hurt else set()
     facts |= {f"check:{target.check}", f"state:{target.state}"} if target else set()
     told_by = {client.node} if event == "unreachable" or request.way != "dns" or not has_core(client) else set()

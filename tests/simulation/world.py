@@ -199,7 +199,7 @@ class Instance:
         self.restarts = 0
         self.changed = host.world.now
         self.served: dict[Host, float] = {}  # when it has last served a client of each host, which Roster had sent since its last change
-        self.left_out: dict[Host, float] = {}  # when the name of its role last lacked it on each host
+        self.left_out: dict[Host, list[float]] = {}  # when the name of its role lacked it on each host
         self.first_missed: dict[Host, float] = {}  # since when each host can know that its clients fail at it
         self.refused: dict[Host, float] = {}  # when it has last refused a client of each host
         self.states = [(-math.inf, self.state)]  # with the time at which each has begun
