@@ -98,10 +98,13 @@ class BadInput(unittest.TestCase):
             put(self.agent, "/v1/kv/" + urllib.parse.quote(key, safe=""), f"{MARKUP} in {key}".encode())
             browser.open(f"{self.url}#/keys")
             *folders, last = key.replace("\u202e", "\\u202e").split("/")
+            path = ""
             for name in [*(f"{folder}/" for folder in folders), last]:
+                browser.wait_texts("h1", [path or "Keys"])  # The view before it may have a link of the same name.
                 browser.wait_for(f"there is a link {name}", lambda name=name: browser.run(
                     f"const link = [...document.querySelectorAll('{NAMES} a')].find(one => one.textContent === arguments[0]);"
-                    "link?.click(); link?.remove(); return Boolean(link)", name))
+                    "link?.click(); return Boolean(link)", name))
+                path += name
             browser.wait_text("pre", f"{MARKUP} in {key}".replace("\u202e", "\\u202e"))
             self.expect_only_text()
 
