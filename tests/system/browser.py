@@ -76,7 +76,9 @@ class Browser:
         return self.call("POST", "/goog/cdp/execute", {"cmd": command, "params": parameters})
 
     def open(self, url):
+        """Returns when the old view is gone. If only the fragment changes, the page paints the new one in its next frame."""
         self.call("POST", "/url", {"url": url})
+        self.run("return document.hidden || new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")
 
     def run(self, script, *arguments):
         """Runs the body of a function in the page. If it returns a promise, waits for its value."""
