@@ -405,6 +405,9 @@ void Driver::count_members() {
     if (configurations_.empty()) return;
     peers_ = members_ = configurations_.back().members;
     for (const auto& older : configurations_) {
+        std::erase_if(had_vote_, [&](MemberId id) {
+            return std::ranges::count(older.members, id, &Member::id) == 0;
+        });
         for (const auto& member : older.members) {
             const auto is_same = [&](const Member& m) { return m.id == member.id; };
             if (std::none_of(peers_.begin(), peers_.end(), is_same)) peers_.push_back(member);

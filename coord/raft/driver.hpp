@@ -149,7 +149,7 @@ public:
     // All members of configurations that may turn out to be the last committed one. Accept messages
     // from all of them, because any of them may become the leader.
     [[nodiscard]] const std::vector<Member>& peers() const { return peers_; }
-    // Whether it is a voter in any configuration that was in the log at the start, or came later.
+    // Whether it has been a voter since it was last added. After a start, only the log is known.
     [[nodiscard]] bool had_vote(MemberId id) const { return had_vote_.contains(id); }
 
 private:

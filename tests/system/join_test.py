@@ -34,6 +34,10 @@ class Joining(BareHosts):
         host.run(sys.executable, "-c", "from kazoo.client import KazooClient; client = KazooClient(); client.start(); "
                  "client.create('/roster/dns/printer', b'{}', makepath=True); client.stop()", check=True)
 
+    def has_plans(self, host):
+        return "#plan" in host.run(sys.executable, "-c", "from kazoo.client import KazooClient; client = KazooClient(); client.start(); "
+                                   "print(client.get('/zookeeper/config')[0]); client.stop()", check=True).stdout
+
     def assert_no_snapshot_has_the_authority(self, server):
         file = server.directory / "snapshot"
         server.roster("snapshot", "save", str(file))
@@ -200,6 +204,19 @@ class Joining(BareHosts):
         first.roster("servers", "add", second.address)
 
         wait_until("it writes again", lambda: second.roster("kv", "put", "a", "b", fails=None).returncode == 0, 30)
+
+    def test_a_removed_voter_that_is_added_again_gets_its_vote_back(self):
+        first, second, third = (host.start() for host in self.hosts[:3])
+        for host in (second, third):
+            host.roster("join", first.invite("--server"))
+        wait_until("all three vote", lambda: list(first.servers().values()) == ["voter"] * 3)
+        wait_until("the leader has nothing more to do", lambda: not self.has_plans(first))
+        first.roster("servers", "remove", third.name)
+        wait_until("two are left", lambda: len(first.servers()) == 2)
+
+        first.roster("servers", "add", third.address)
+
+        wait_until("all three vote again", lambda: list(first.servers().values()) == ["voter"] * 3, 30)
 
     def test_a_server_that_failed_to_join_is_revoked_while_another_has_its_address(self):
         first, second, third = (host.start() for host in self.hosts[:3])

@@ -95,6 +95,17 @@ TEST_F(ReplicaMembersTest, a_member_that_restarts_knows_which_stand_by_was_demot
     EXPECT_FALSE(cluster.at(1).node->had_vote(cluster.at(added).id));
 }
 
+TEST_F(ReplicaMembersTest, a_voter_that_is_removed_and_added_again_was_not_demoted) {
+    ListCluster cluster(3);
+    const auto leader = cluster.elect();
+    const auto& back = cluster.at((leader + 1) % 3);
+
+    ASSERT_TRUE(cluster.change({remove, back.id}));
+    ASSERT_TRUE(cluster.change({add, back.id, back.address}));
+
+    EXPECT_FALSE(cluster.at(leader).node->had_vote(back.id));
+}
+
 TEST_F(ReplicaMembersTest, a_leader_can_be_removed_and_replaced) {
     ListCluster cluster(3);
     const auto old = cluster.elect();
