@@ -141,9 +141,6 @@ async def compare_answer(host: Host, service: str) -> None:
     has_trouble = any(fault.names != set() for fault in world.history.faults)
     facts = ["has target" if surplus else "no target", *truth.list_source_facts(instances),
              *["deregistered"] * any(instance and instance.is_registered is False and has_trouble for instance in surplus)]
-    if any(instance and instance.host.is_revoked for instance in surplus):
-        facts += ["recovered during a revocation" for kind, time in world.steps for begun, _ in host.site.restored
-                  if kind == "revoke" and 0 <= begun - time.begun < 1]
     world.compare(f"the answer for {service} on {host.name}", addresses, sorted(expected | allowed), *facts)
 
 

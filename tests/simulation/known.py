@@ -22,8 +22,6 @@ KNOWN = [
           {LONG_OUTAGE}, {"waits since before the network returned", "state:ended", "way:connection"}),
     Known("A pod that flaps is not reported: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping pod", "event:ill"}),
     Known("Only an instance's own site alerts when it flaps: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping in another site"}),
-    Known("Of two revocations at once, one can succeed before the work is done: see the known exceptions in docs/guarantees.md",
-          {UNTRUE}, {"recovered during a revocation"}),
 ]
 
 

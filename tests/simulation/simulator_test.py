@@ -288,6 +288,23 @@ class Mended(unittest.TestCase):
         with mock.patch.dict(KINDS, revoke=revoke):
             self.assert_holds(make(("revoke", 1, 1, 0), features=["invited"]))
 
+    def test_of_two_revocations_at_once_none_succeeds_before_the_instances_are_out(self):
+        async def revoke(turn):
+            first, second, _, host = turn.site.hosts
+            with faults.host_fault(turn.world, turn.site.hosts):
+                host.is_member = False
+                both = [turn.world.simulator.spawn(first.roster("members", "revoke", host.name)) for _ in range(2)]
+                await asyncio.sleep(0.2)
+                await commands.start_core_anew(turn, second, turn.world.now, [], "recover", "--data-may-be-lost")
+                if all([(await each).code for each in both]):
+                    await fleet.remove(lambda: first.roster("members", "revoke", host.name))
+                await asyncio.sleep(40)
+                turn.world.compare("the host is in the answer", host.address in await read_addresses(first, "web.service"), False)
+                await fleet.join_again(host)
+
+        with mock.patch.dict(KINDS, revoke=revoke):
+            self.assert_holds(make(("revoke", 1, 1, 0), sites=((4, 3),), features=["invited"]))
+
     def test_a_revoked_host_cannot_join_while_the_server_of_its_token_is_away(self):
         async def revoke(turn):
             first, second, _, host = turn.site.hosts

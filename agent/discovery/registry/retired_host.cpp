@@ -39,7 +39,8 @@ retire_host(coord::Client& client, std::string node, std::chrono::milliseconds a
         const auto found = co_await client.get_data(path);
         auto record = decode_node(found ? found->data : "").value.value_or(NodeRecord());
         if (record.external) co_return;  // The name now belongs to a machine without an agent.
-        if (is_revoked(record)) {
+        // At first the drain may be that of another command, and the host may yet undo it.
+        if (i > 0 && is_revoked(record)) {
             co_await leave_word(client, node, found->stat.mtime);
             // If the host had no session, this znode is ours, and all agents have seen it.
             const bool is_ours = found->stat.ephemeral_owner == client.session().id;
