@@ -185,7 +185,7 @@ def find_defect(instance: Instance, client: Host) -> str:
     if not reaches(client, host, instance.port):
         is_held_by_its_site = (host.site is not client.site and instance.state == "serving"
                                and all(reaches(each, host, instance.port) for each in host.site.servers))
-        is_gone = is_cut_off(host) and not is_held_by_its_site if host in host.site.hosts else not host.is_up
+        is_gone = (is_cut_off(host) and not is_held_by_its_site) if host in host.site.hosts else not host.is_up
         return "lost" if is_gone else "unreachable" if is_published(instance) else "unchecked"
     if instance.state == "serving":
         return "role" if instance.check == "role" and not instance.is_primary else ""

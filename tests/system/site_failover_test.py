@@ -145,10 +145,10 @@ class Exclusive(Listening):
             self.choose(host, "east")
             self.expect(host, "db.service", self.one)
 
-    def await_test_of_ports(self):
+    def await_accepted_ports(self):
         """Only ports that have accepted can make the east lost. A new service shows that the stored list is current."""
-        self.one.register("witness", PORT)
-        wait_until("the ports are remembered", lambda: {"db", "witness"} <= set((self.two.znode("/roster/links/east.ports") or {}).get("accepted", ())), 30)
+        self.one.register("new", PORT)
+        wait_until("the ports are remembered", lambda: {"db", "new"} <= set((self.two.znode("/roster/links/east.ports") or {}).get("accepted", ())), 30)
 
     def cut(self):
         self.east.part(self.west)
@@ -203,7 +203,7 @@ class Exclusive(Listening):
 
     def test_5_across_a_cut_it_moves_only_past_the_warning_and_both_sites_report_that_they_differed(self):
         self.expect(self.two, "db.service.east", self.one)
-        self.await_test_of_ports()
+        self.await_accepted_ports()
         self.set_in_both()
         self.cut()
         self.expect_state(self.west, self.east, "lost")
