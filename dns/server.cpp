@@ -84,7 +84,7 @@ struct Server::Parts {
                    grammar,
                    {.ttl = options.config.ttl,
                     .service_ttl = options.config.service_ttl,
-                    .selection = agent::catalog::dns_question(options.config, options.zone),
+                    .selection = agent::verdict::dns_question(options.config, options.zone),
                     .node = options.node,
                     .address = options.address,
                     .browse = options.config.browse,

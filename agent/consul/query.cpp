@@ -115,23 +115,6 @@ std::optional<std::string> find_typo(const PreparedQuery& query) {
     return fault;
 }
 
-// The instance's health without the ignored checks.
-Health health_without(const catalog::InstanceView& instance,
-                      const std::vector<std::string>& ignored) {
-    if (ignored.empty()) return instance.health;
-    auto health = Health::passing;
-    const auto add = [&](const std::vector<Check>& checks) {
-        for (const auto& check : checks) {
-            const auto& id = check.definition.id;
-            if (std::find(ignored.begin(), ignored.end(), id) == ignored.end())
-                health = std::max(health, check.status.health);
-        }
-    };
-    add(instance.record.checks());
-    if (instance.node) add(instance.node->record.checks);
-    return health;
-}
-
 // Whether `all` has every pair of `some`.
 template <class All>
 bool includes_pairs(const All& all, const std::map<std::string, std::string>& some) {
@@ -211,8 +194,7 @@ std::optional<PreparedQuery> resolve(const PreparedQueries& queries, const std::
     return best->pattern.type.empty() ? *best : filled(*best, name);
 }
 
-bool asks_for(const ServiceQuery& query, const catalog::InstanceView& instance) {
-    if (instance.maintenance || instance.draining) return false;
+bool matches(const ServiceQuery& query, const catalog::InstanceView& instance) {
     const bool has_tags =
         std::all_of(query.tags.begin(), query.tags.end(), [&](const std::string& tag) {
             return tag.starts_with('!')
@@ -222,10 +204,13 @@ bool asks_for(const ServiceQuery& query, const catalog::InstanceView& instance) 
     const bool has_node_meta =
         query.node_meta.empty() ||
         (instance.node && includes_pairs(instance.node->record.meta, query.node_meta));
-    const auto worst = query.only_passing ? Health::passing : Health::warning;
-    return has_tags && has_node_meta &&
-           includes_pairs(instance.record.meta(), query.service_meta) &&
-           health_without(instance, query.ignored_checks) <= worst;
+    return has_tags && has_node_meta && includes_pairs(instance.record.meta(), query.service_meta);
+}
+
+verdict::Question question_of(const ServiceQuery& query, verdict::Question question) {
+    question.worst = query.only_passing ? Health::passing : Health::warning;
+    question.ignored_checks = query.ignored_checks;
+    return question;
 }
 
 }  // namespace agent::consul

@@ -8,6 +8,7 @@
 
 #include "agent/base/model/fields.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -70,8 +71,10 @@ struct PreparedQuery {
     CatalogIndex modify_index{};
 };
 
-// Whether the query wants this instance, by its tags, metadata and health.
-bool asks_for(const ServiceQuery& query, const catalog::InstanceView& instance);
+// Whether the query is about this instance, by its tags and metadata.
+bool matches(const ServiceQuery& query, const catalog::InstanceView& instance);
+// Returns `question` with what the query says about health.
+verdict::Question question_of(const ServiceQuery& query, verdict::Question question = {});
 
 constexpr auto fields_of(const FailoverTarget*) {
     return std::tuple{

@@ -44,10 +44,13 @@ QuerySite choose_query_site(const ServiceQuery& query,
     const auto names = list_failover_sites(query.failover, sites);
     if (names.empty()) return {};
     std::vector<catalog::SiteOffer> offers;  // of this site, then as `names`
+    const auto question = question_of(query);
     const auto offer = [&](const catalog::Instances& instances, catalog::Standing standing) {
         standing.min = 1;  // Rules do not apply.
         standing.is_barred = false;
-        const auto is_wanted = [&](const auto& instance) { return asks_for(query, instance); };
+        const auto is_wanted = [&](const auto& instance) {
+            return is_healthy_enough(instance, question) && matches(query, instance);
+        };
         offers.push_back({standing, std::ranges::any_of(instances, is_wanted) ? 1U : 0U});
     };
     const auto* const abroad = service == nullptr ? nullptr : service->abroad.get();

@@ -188,7 +188,7 @@ const Knowledge& build_knowledge(const Identity& self) {
     };
     auto& answers = parts.own<connections::LocalAnswers>(
         connections::LocalAnswers::Rules{self.node.name,
-                                         catalog::dns_question(self.config.dns, self.config.zone),
+                                         verdict::dns_question(self.config.dns, self.config.zone),
                                          self.follows_all(),
                                          std::bind_front(&catalog::Catalog::find_whole, &catalog)});
     auto* const following = make_following(self, catalog);

@@ -4,6 +4,7 @@
 #include "agent/base/net/interfaces.hpp"
 #include "agent/cli/version.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "coord/base/log.hpp"
 #include "coord/raft/metadata_store.hpp"
 #include "dns/names/grammar.hpp"
@@ -187,7 +188,7 @@ dns::ServerOptions dns_options(const config::Config& config, const host::Clocks&
 
 nss::NameLinkOptions name_link_options(const config::Config& config) {
     nss::NameLinkOptions options;
-    options.rules.question = catalog::dns_question(config.dns, config.zone);
+    options.rules.question = verdict::dns_question(config.dns, config.zone);
     options.rules.domain = config.domain;
     options.rules.seed = std::random_device()();
     options.wanted = config.dns.enabled ? config.dns.name_links : false;
@@ -217,7 +218,7 @@ http::ServerOptions http_options(const config::Config& config, const NodeRecord&
     options.script_checks_over_http = config.checks.enable_script_checks;
     options.follows_containers = config.follows_containers;
     options.sandbox = host::find_sandbox();
-    options.dns_question = catalog::dns_question(config.dns, config.zone);
+    options.dns_question = verdict::dns_question(config.dns, config.zone);
     options.has_dns_name = [](auto service) {
         return dns::Grammar::service_key(service).has_value();
     };

@@ -1,4 +1,4 @@
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "agent/main/groups.hpp"
 #include "agent/main/options.hpp"
 
@@ -35,7 +35,7 @@ make_silence_watch(const Identity& self, const Knowledge& known, connections::Cl
                                   closer,
                                   std::bind_front(known.everything, catalog::Scope::plain)},
         connections::SilenceRules{.node = self.node.name,
-                                  .question = catalog::dns_question(config.dns, config.zone),
+                                  .question = verdict::dns_question(config.dns, config.zone),
                                   .close_dead = config.connections.close_dead,
                                   .problem_after = time_to_drop_a_host(config),
                                   .find_corrected = std::bind_front(
@@ -94,7 +94,7 @@ const Outputs& build_outputs(const Identity& self, const Knowledge& known, const
                                        outside.prober,
                                        closer,
                                        {config.connections, config.data_dir},
-                                       catalog::dns_question(config.dns, config.zone)});
+                                       verdict::dns_question(config.dns, config.zone)});
     auto& silence = make_silence_watch(self, known, closer);
     auto& outage = make_outage_watch(self, known, own.registrar, silence);
     return parts.own<Outputs>(

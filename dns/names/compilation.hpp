@@ -29,7 +29,7 @@ struct CompilerOptions {
     // By service: a name, "prefix*" (the longest match wins) or "*". A service's own setting takes
     // precedence.
     std::map<std::string, std::chrono::seconds> service_ttl = {};
-    agent::catalog::Question selection = {};
+    agent::verdict::Question selection = {};
     std::string node;                // this agent's node: the target of ns.<domain>
     std::string address;             // of ns.<domain> until the catalog has the node
     std::size_t records_max = 1000;  // per answer; BIND as a resolver accepts 100

@@ -1,6 +1,5 @@
 #include "dns/names/selection.hpp"
 
-#include "agent/discovery/catalog/meta_settings.hpp"
 #include "dns/names/answer.hpp"
 #include "dns/wire/name.hpp"
 
@@ -31,14 +30,16 @@ Tags tags_of(const std::vector<std::string_view>& tags) {
 }
 
 Candidate::Candidate(const agent::catalog::InstanceView& of)
-    : choice{.instance = &of}, weight(agent::catalog::weight_of(of)), port(of.record.port()) {
-    if (!agent::catalog::may_have_settings(of)) return;
+    : choice{.instance = &of}, weight(agent::verdict::weight_of(of)), port(of.record.port()) {
+    if (!of.has_settings()) return;
     const auto meta = of.record.meta();
-    faults = agent::catalog::read_settings(meta, choice);
     const auto read = [&](std::string_view key, auto take) {
         const auto found = meta.find(std::string(key));
         if (found != meta.end() && !take(found->second)) ++faults;
     };
+    read(priority_key, agent::catalog::parse_priority);
+    read(agent::catalog::none_healthy_key, agent::catalog::parse_none_healthy);
+    read(agent::catalog::floor_key, agent::catalog::parse_floor);
     read(ttl_key,
          [this](const auto& text) { return (ttl = agent::catalog::parse_ttl(text)).has_value(); });
     read(agent::catalog::addresses_key, [this](const auto& text) {
@@ -106,9 +107,10 @@ bool is_setting(std::string_view meta_key) {
 }
 
 Selection select(const std::vector<const Candidate*>& candidates,
-                 const agent::catalog::Question& question,
-                 const agent::catalog::Abroad* abroad) {
-    std::vector<agent::catalog::Choice> choices;
+                 const agent::verdict::Question& question,
+                 const agent::catalog::Abroad* abroad,
+                 std::size_t vacant) {
+    std::vector<agent::verdict::Choice> choices;
     choices.reserve(candidates.size());
     for (const auto* candidate : candidates) choices.push_back(candidate->choice);
     for (std::size_t i = 0; abroad != nullptr && i < choices.size(); ++i) {
@@ -118,13 +120,13 @@ Selection select(const std::vector<const Candidate*>& candidates,
         if (site != nullptr) choice.site = is_as_before ? choices[i - 1].site : abroad->find(*site);
         choice.standing = choice.site == nullptr ? abroad->home : choice.site->standing;
     }
-    agent::catalog::select(choices, question);
+    agent::verdict::select(choices, question, vacant);
     Selection selection;
     selection.instances.reserve(choices.size());
     for (std::size_t i = 0; i < choices.size(); ++i) {
         const auto& choice = choices[i];
-        if (!agent::catalog::is_in(choice.rule)) continue;
-        const bool first = agent::catalog::is_first(choice.rule);
+        if (!agent::verdict::is_in(choice.rule)) continue;
+        const bool first = agent::verdict::is_first(choice.rule);
         selection.instances.push_back(
             {candidates[i], choice.instance, choice.priority, candidates[i]->weight, first});
         keep_lowest(selection.ttl, candidates[i]->ttl);

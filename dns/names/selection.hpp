@@ -1,5 +1,5 @@
 #pragma once
-// The DNS settings of the instances that agent::catalog::select() chooses: priority, weight, TTL, bindings.
+// The DNS settings of the instances that agent::verdict::select() chooses: priority, weight, TTL, bindings.
 //
 // Fed by:  ServiceRecords, with all instances that have a name, healthy or not.
 // Thread:  any, but one for each Candidate.
@@ -9,7 +9,8 @@
 //   dns-alpn = "h2,h3"         the protocols it speaks, for HTTPS and SVCB records (RFC 9460)
 //   dns-scheme = "https"       the scheme of these records; "https" if only dns-alpn is set
 
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "dns/names/answer.hpp"
 #include "dns/names/target.hpp"
 
@@ -51,7 +52,7 @@ public:
     // Returns its browse_name() in lower case; empty if it has none.
     [[nodiscard]] const Labels& browse_key(const Grammar& grammar, const Labels& type) const;
 
-    agent::catalog::Choice choice;  // the input of agent::catalog::select()
+    agent::verdict::Choice choice;  // the input of agent::verdict::select()
     std::optional<std::chrono::seconds> ttl;
     std::optional<std::uint16_t> addresses = {};  // per reply; Answer::no_limit: all
     std::uint16_t weight;
@@ -93,7 +94,8 @@ struct Selection {
 
 // `abroad` has the sites of the candidates; null if the question is only about this site.
 Selection select(const std::vector<const Candidate*>& candidates,
-                 const agent::catalog::Question& question,
-                 const agent::catalog::Abroad* abroad = nullptr);
+                 const agent::verdict::Question& question,
+                 const agent::catalog::Abroad* abroad = nullptr,
+                 std::size_t vacant = 0);
 
 }  // namespace dns

@@ -184,7 +184,7 @@ void ServiceNames::count(Entry& entry,
                              : std::nullopt;
     if (content.is_browsable && !pointer) sums.left_out += by;
     if (!fits_txt(instance.record.meta(), content.is_browsable)) sums.left_out += by;
-    if (!is_in(agent::catalog::judge(instance, compilation_.options.selection))) return;
+    if (!is_in(agent::verdict::judge(instance, compilation_.options.selection))) return;
     const auto bytes = [&](std::size_t rdata) {
         return by * static_cast<std::int64_t>(12 + rdata);
     };

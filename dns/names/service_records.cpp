@@ -3,6 +3,7 @@
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/catalog/named_ports.hpp"
 #include "dns/names/tag_sets.hpp"
 
@@ -54,7 +55,7 @@ keys_of_binding(const BindingSettings& settings, std::uint16_t port, std::string
     return keys;
 }
 
-agent::catalog::Question about(agent::catalog::Question question,
+agent::verdict::Question about(agent::verdict::Question question,
                                const agent::catalog::Where& where) {
     question.where = where;
     return question;
@@ -159,7 +160,7 @@ ServiceContent::without_loop(const agent::catalog::InstanceView& instance) const
 
 ServiceRecords::ServiceRecords(Compilation& compilation,
                                const ServiceContent& content,
-                               agent::catalog::Question question,
+                               agent::verdict::Question question,
                                const ServiceRecords* earlier)
     : compilation_(compilation),
       content_(content),
@@ -171,7 +172,8 @@ ServiceRecords::ServiceRecords(Compilation& compilation,
     }
     all_.reserve(content.instances());
     for (const auto& view : content.views) {
-        for (const auto& [instances, site, standing] : find_offered(*view, content.where)) {
+        for (const auto& [instances, site, standing] :
+             agent::verdict::find_offered(*view, content.where)) {
             for (const auto& block : instances->blocks()) {
                 const auto found = known.find(block.instances.get());
                 blocks_.push_back(found != known.end() ? found->second
@@ -212,8 +214,12 @@ ServiceRecords::read(std::shared_ptr<const Views> instances,
 }
 
 Selection ServiceRecords::select(const Candidates& candidates,
-                                 const agent::catalog::Question& question) const {
-    return dns::select(candidates, question, content_.views.front()->abroad.get());
+                                 const agent::verdict::Question& question,
+                                 const Tags& tags) const {
+    std::size_t vacant = 0;
+    for (const auto& view : content_.views)
+        vacant += agent::verdict::count_vacant(*view, question.zone, tags);
+    return dns::select(candidates, question, content_.views.front()->abroad.get(), vacant);
 }
 
 // Returns the name that has the addresses of the same sites.
@@ -234,13 +240,14 @@ AnswerSet ServiceRecords::compile_query(const agent::consul::PreparedQuery& quer
                                         const Kinds& wanted) {
     Candidates chosen;
     for (const auto* candidate : all_) {
-        if (asks_for(query.service, *candidate->choice.instance)) chosen.push_back(candidate);
+        if (matches(query.service, *candidate->choice.instance)) chosen.push_back(candidate);
     }
-    auto question = question_;
-    question.worst = agent::Health::critical;  // asks_for() has already checked their health.
+    auto question = question_of(query.service, question_);
     const auto& near = query.service.near;
     if (!near.empty() && near != "_agent") question.zone.clear();  // It may be in another zone.
-    auto selected = select(chosen, question);
+    auto tags = query.service.tags;
+    std::erase_if(tags, [](const std::string& tag) { return tag.starts_with('!'); });
+    auto selected = select(chosen, question, tags);
     if (!near.empty()) mark_near(selected, near, compilation_.options.node);
     if (const auto ttl = agent::net::parse_duration(query.ttl))
         selected.ttl = std::chrono::floor<std::chrono::seconds>(*ttl);
@@ -416,7 +423,7 @@ Selection ServiceRecords::select_tagged(const Tags& tags) {
         if (has_all(*all, tags)) tagged.insert(tagged.end(), having.begin(), having.end());
     auto question = question_;  // A role has only one site.
     std::ranges::copy_if(tags, std::back_inserter(question.tags), agent::is_role);
-    return select(tagged, question);
+    return select(tagged, question, tags);
 }
 
 AnswerSet ServiceRecords::compile_binding(std::string_view key) {

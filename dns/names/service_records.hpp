@@ -59,7 +59,7 @@ public:
     // same question: the blocks of instances that both have are not read again.
     ServiceRecords(Compilation& compilation,
                    const ServiceContent& content,
-                   agent::catalog::Question question,
+                   agent::verdict::Question question,
                    const ServiceRecords* earlier = nullptr);
 
     AnswerSet compile_own(const Kinds& wanted);
@@ -90,8 +90,10 @@ private:
 
     [[nodiscard]] std::shared_ptr<const Block> read(std::shared_ptr<const Views> instances,
                                                     const agent::catalog::SitePart* site) const;
+    // `tags`: those by which the candidates were chosen.
     [[nodiscard]] Selection select(const Candidates& candidates,
-                                   const agent::catalog::Question& question) const;
+                                   const agent::verdict::Question& question,
+                                   const Tags& tags = {}) const;
     [[nodiscard]] std::optional<Labels> own_target() const;
     const Selection& selection();
     const Groups& groups();
@@ -114,7 +116,7 @@ private:
 
     Compilation& compilation_;
     const ServiceContent& content_;
-    const agent::catalog::Question question_;
+    const agent::verdict::Question question_;
     const AliasLoops::Addresses looping_;  // that the blocks were read with
     std::vector<std::shared_ptr<const Block>> blocks_;
     Candidates all_;

@@ -69,7 +69,7 @@ std::optional<Target> find_target(const Grammar& grammar, std::string_view addre
 std::optional<Target> find_target(const Grammar& grammar,
                                   const agent::catalog::InstanceView& instance,
                                   std::string_view address) {
-    const bool is_lost = instance.hold != agent::catalog::Hold::none;
+    const bool is_lost = instance.is_held();
     if (instance.node && !is_lost && address == instance.node->record.address) {
         const auto ip = parse_host_ip(address);
         const auto published = agent::catalog::lan_addresses(instance.node->record);

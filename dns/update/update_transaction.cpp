@@ -1,5 +1,6 @@
 #include "dns/update/update_transaction.hpp"
 
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "dns/names/dynamic_records.hpp"
 #include "dns/names/selection.hpp"
 #include "dns/names/target.hpp"

@@ -33,7 +33,8 @@ json::object example_of(Filtered what) {
     record.service.tagged_addresses = {{"*", {}}};
     record.service.ports = {{}};
     record.service.socket_path = record.service.region = "*";
-    const agent::catalog::InstanceView instance{agent::PackedRecord(record), node};
+    agent::catalog::InstanceView instance{agent::PackedRecord(record)};
+    instance.attach(node);
     switch (what) {
         case Filtered::node: return encode_node(*node);
         case Filtered::check: return encode_check({}, {});

@@ -23,17 +23,16 @@ bool is_core(const agent::catalog::ServiceView& view) {
 json::object sum_up(const Api& api, const CatalogView::Service& service) {
     const auto& view = *service.view;
     const auto lost = view.instances.held();
-    const auto passing =
-        service.counts.front() +
-        static_cast<std::size_t>(std::ranges::count_if(lost, [](const auto& one) {
-            return one.health == agent::Health::passing && !one.maintenance && !one.draining;
-        }));
+    const auto passing = service.counts.front() +
+                         static_cast<std::size_t>(std::ranges::count_if(lost, [](const auto& one) {
+                             return one.health() == agent::Health::passing;
+                         }));
     json::array tags;
     for (const auto& tag : service.tags) tags.emplace_back(text(tag));
     json::array held;
     if (!lost.empty()) {
-        for (const auto& choice : agent::catalog::select(view, api.options.dns_question)) {
-            if (choice.rule != agent::catalog::Rule::held) continue;
+        for (const auto& choice : agent::verdict::select(view, api.options.dns_question)) {
+            if (choice.rule != agent::verdict::Rule::held) continue;
             held.emplace_back(encode_explained(encode_service_entry(*choice.instance), choice));
         }
     }

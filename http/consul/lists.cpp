@@ -2,6 +2,7 @@
 
 #include "agent/base/model/record_json.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/list_cache.hpp"
@@ -333,10 +334,13 @@ private:
 
     // Returns which instances count when `any` chooses its sites.
     [[nodiscard]] SiteScope::IsWanted ask_for_sites() const {
-        if (choice_.execution) return choice_.execution->asks_for;
+        if (choice_.execution)
+            return [execution = choice_.execution](const auto& instance) {
+                return !instance.is_kept() && execution->asks_for(instance);
+            };
         auto question = choice_.wanted.question;
         question.worst = std::min(question.worst, api_.options.dns_question.worst);
-        return [question](const auto& instance) { return is_in(judge(instance, question)); };
+        return [question](const auto& instance) { return is_healthy_enough(instance, question); };
     }
 
     // Whether nothing that the list may have is hidden from the caller.
@@ -385,10 +389,10 @@ private:
         recipe.write = [choice = std::move(choice),
                         view = recipe.services.front(),
                         question = std::move(question),
-                        choices = std::vector<agent::catalog::Choice>(),
+                        choices = std::vector<agent::verdict::Choice>(),
                         next =
                             std::size_t{0}](const ListItem& item, auto, std::string& out) mutable {
-            if (next == 0) choices = agent::catalog::select(*view, question);
+            if (next == 0) choices = agent::verdict::select(*view, question);
             const auto& in_dns = choices.at(next++);
             if (!choice->takes(item)) return;
             auto entry = encode_service_entry(choice->sites.show(*item.instance));
@@ -511,12 +515,12 @@ json::array encode_checks(const ListItem& item, agent::Secrets secrets) {
                                 : encode_instance_checks(*item.instance, secrets);
 }
 
-json::object encode_explained(json::object entry, const agent::catalog::Choice& choice) {
-    entry["Selection"] = json::object{{"Answered", agent::catalog::is_in(choice.rule)},
-                                      {"Rule", agent::catalog::format(choice.rule)},
-                                      {"Why", text(agent::catalog::explain(choice))},
+json::object encode_explained(json::object entry, const agent::verdict::Choice& choice) {
+    entry["Selection"] = json::object{{"Answered", agent::verdict::is_in(choice.rule)},
+                                      {"Rule", agent::verdict::format(choice.rule)},
+                                      {"Why", text(agent::verdict::explain(choice))},
                                       {"SinceMs", choice.instance->since_ms},
-                                      {"UntilMs", agent::catalog::end_of(choice)}};
+                                      {"UntilMs", agent::verdict::end_of(choice)}};
     return entry;
 }
 

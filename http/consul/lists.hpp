@@ -53,6 +53,6 @@ void wrap_array(List& list, std::string opening, std::string closing, bool is_pr
 
 // The entry of health/service, with whether DNS answers with the instance, and why.
 boost::json::object encode_explained(boost::json::object entry,
-                                     const agent::catalog::Choice& choice);
+                                     const agent::verdict::Choice& choice);
 
 }  // namespace http

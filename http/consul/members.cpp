@@ -3,6 +3,7 @@
 #include "agent/base/host/network_id.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 #include "agent/status/overview/host_keeper.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/consul/deed.hpp"
@@ -101,7 +102,7 @@ json::object encode_present(const agent::catalog::NodeView& node, const Principa
     if (check == nullptr)
         add_state(member, "here", find_reported(node.record, who));
     else
-        add_state(member, "ill", agent::catalog::describe(*check), node.modified_ms);
+        add_state(member, "ill", agent::verdict::describe(*check), node.modified_ms);
     return member;
 }
 

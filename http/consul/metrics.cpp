@@ -175,7 +175,7 @@ agent::host::ConnectionCounts endpoints_out(const CatalogView::Service& service)
     const auto passing_or_warning = service.counts[0] + service.counts[1];
     if (passing_or_warning == service.view->instances.size()) return endpoints;
     for (const auto& instance : service.view->instances) {
-        if (instance.health != agent::Health::critical) continue;
+        if (instance.is_healthy()) continue;
         boost::system::error_code is_name;
         const auto address = boost::asio::ip::make_address(instance.address(), is_name);
         if (!is_name) endpoints.emplace(agent::host::Endpoint(address, instance.record.port()), 0);

@@ -112,7 +112,10 @@ coord::Task<Answer> execute(Api& api, const Request& request, std::string name) 
     const auto [site, failovers] = find_query_site(api, request, *who, query->service);
     execution.site = site;
     execution.service = query->service.service;
-    execution.asks_for = [asked = query->service](const auto& one) { return asks_for(asked, one); };
+    execution.asks_for = [asked = query->service,
+                          question = question_of(query->service)](const auto& one) {
+        return is_in(judge(one, question)) && matches(asked, one);
+    };
     execution.opening =
         R"({"Service":)" + json::serialize(text(execution.service)) + R"(,"Nodes":[)";
     execution.closing = R"(],"DNS":{"TTL":)" + json::serialize(text(query->ttl)) +

@@ -24,7 +24,7 @@ bool Selection::has_node_meta(const agent::catalog::NodeView* node) const {
 }
 
 bool Selection::asks_for(const agent::catalog::InstanceView& instance) const {
-    return agent::catalog::is_in(agent::catalog::judge(instance, question)) &&
+    return agent::verdict::is_in(agent::verdict::judge(instance, question)) &&
            has_node_meta(instance.node.get());
 }
 

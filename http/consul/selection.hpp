@@ -7,7 +7,7 @@
 // Holds:   instances keep the catalog's order (node name, then service id) unless `near` is given,
 //          because clients pair catalog/service and health/service by position.
 
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "http/consul/filter.hpp"
 #include "http/server/api.hpp"
 #include "http/server/gate.hpp"
@@ -25,7 +25,7 @@ struct ListItem;
 struct Selection {
     ReadOptions read;
     Filter filter;
-    agent::catalog::Question question = {.worst = agent::Health::critical};
+    agent::verdict::Question question = {.worst = agent::Health::critical};
     std::shared_ptr<const Principal> principal = {};
     std::shared_ptr<const Principal> writer = {};  // see admit_writer(); null: it gets no secrets
 

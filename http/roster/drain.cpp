@@ -9,6 +9,7 @@
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
@@ -128,9 +129,8 @@ coord::Task<std::variant<DrainTarget, Response>> search_target(Api& api, const R
 }
 
 bool is_out(const Api& api, const DrainTarget& target) {
-    return std::ranges::any_of(instances_of_target(api, target), [](const auto& instance) {
-        return instance.maintenance || instance.draining;
-    });
+    return std::ranges::any_of(instances_of_target(api, target),
+                               [](const auto& instance) { return instance.is_drained(); });
 }
 
 // Agents of the first release cannot be drained from other hosts. `out`: true for a drain.
@@ -256,11 +256,6 @@ struct Waits {
     bool is_unpublished = false;  // by the agent of its host
 };
 
-bool gets_clients(const agent::catalog::InstanceView& instance) {
-    return !instance.maintenance && !instance.draining &&
-           instance.health != agent::Health::critical;
-}
-
 // On the agent thread. Whether the target is on this host, and still gets clients by the core's data.
 // While the core refuses writes, HTTP's catalog cannot tell: it has this host's own corrections.
 bool has_unwritten_drain(const Stores& stores, const DrainTarget& target) {
@@ -270,7 +265,7 @@ bool has_unwritten_drain(const Stores& stores, const DrainTarget& target) {
         const auto service = stores.catalog.find_service(own.definition.name);
         if (!service) continue;
         for (const auto& listed : service->instances.with_id(target.node, id))
-            if (gets_clients(listed)) return true;
+            if (listed.may_get_clients()) return true;
     }
     return false;
 }
@@ -286,7 +281,7 @@ Waits find_waits(const Api& api, const DrainTarget& target, bool is_unwritten) {
         std::optional<std::chrono::milliseconds> ttl;
         for (const auto& instance : service.view->instances) {
             if (!is_of(instance, target)) continue;
-            is_answered = is_answered || gets_clients(instance);
+            is_answered = is_answered || instance.may_get_clients();
             if (!ttl) ttl = api.options.longest_ttl(*service.view);
             longest = std::max(longest, *ttl);
             cached = std::max(cached,
@@ -330,13 +325,16 @@ json::array find_stale_hooks(const Api& api, const Principal& who) {
 // If a stopping unit's program has ended, or its clients have nowhere else to go, waiting would only
 // delay its restart.
 bool waits_for_sinks(const Api& api, const agent::catalog::InstanceView& instance) {
-    if (instance.draining || instance.maintenance) return true;
+    if (instance.is_drained()) return true;
     if (!agent::sinks::awaits_release(instance) || std::ranges::any_of(instance.record.checks(),
                                                                        agent::is_of_closed_port,
                                                                        &agent::Check::definition))
         return false;
     const auto service = api.catalog.find_whole(instance.record.service());
-    return service && (service->abroad || std::ranges::any_of(service->instances, gets_clients));
+    const auto is_answered = [](const auto& other) {
+        return is_in(agent::verdict::judge(other, {}));
+    };
+    return service && (service->abroad || std::ranges::any_of(service->instances, is_answered));
 }
 
 // The sinks, on any host, that have not released the target yet, in words.

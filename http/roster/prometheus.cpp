@@ -2,7 +2,7 @@
 
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -40,7 +40,7 @@ json::object encode_target(const agent::catalog::InstanceView& instance, bool is
                         {"__meta_roster_id", text(record.id())},
                         {"__meta_roster_node", text(record.node())},
                         {"__meta_roster_zone", text(instance.zone())},
-                        {"__meta_roster_health", format(instance.health)},
+                        {"__meta_roster_health", format(instance.health())},
                         {"__meta_roster_tags", text(tags)}};
     if (is_remote) labels["__meta_roster_site"] = text(record.datacenter());
     for (const auto& [key, value] : record.meta()) labels[label_of(key)] = text(value);
@@ -79,9 +79,7 @@ public:
             std::ranges::move(catalog_.whole_views(name), std::back_inserter(recipe.services));
         const SiteScope sites(catalog_, site_);
         recipe.narrow = [sites](Recipe::Services& services) {
-            sites.split(services, [](const auto& one) {
-                return is_in(judge(one, agent::catalog::Question()));
-            });
+            sites.split(services, &agent::catalog::InstanceView::is_healthy);
         };
         recipe.write = [sites, who = who_, is_pretty = is_pretty_](
                            const ListItem& item, auto, std::string& out) {

@@ -49,7 +49,7 @@ bool has_other_serving(const Api& api, const std::string& name, const std::strin
     return service && std::ranges::any_of(service->instances, [&](const auto& instance) {
                const bool is_itself =
                    instance.record.id() == id && instance.record.node() == api.options.node;
-               return !is_itself && agent::gate::serves(instance);
+               return !is_itself && instance.counts_as_capacity();
            });
 }
 

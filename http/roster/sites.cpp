@@ -3,7 +3,6 @@
 
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/duration.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/failover/exclusive.hpp"
 #include "agent/discovery/failover/failover.hpp"
 #include "agent/discovery/failover/harm.hpp"
@@ -11,6 +10,7 @@
 #include "agent/discovery/failover/site_store.hpp"
 #include "agent/discovery/following/server_requests.hpp"
 #include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "http/consul/deed.hpp"
 #include "http/consul/lists.hpp"
 #include "http/roster/drain.hpp"
@@ -268,7 +268,8 @@ std::uint32_t find_pause_ms(const Api& api, const std::string& service) {
     using agent::catalog::ServiceView;
     std::chrono::milliseconds ttl = api.options.longest_ttl(ServiceView{service, {}, {}});
     if (const auto whole = api.catalog.find_whole(service))
-        for (const auto& offered : find_offered(*whole, {agent::catalog::Scope::all}))
+        for (const auto& offered :
+             agent::verdict::find_offered(*whole, {agent::catalog::Scope::all}))
             ttl = std::max<std::chrono::milliseconds>(
                 ttl, api.options.longest_ttl(ServiceView{service, {}, *offered.instances}));
     return static_cast<std::uint32_t>((ttl + agent::registry::agents_follow_within).count());
@@ -450,7 +451,7 @@ coord::Task<Response> get_failover(Api& api, const Request& request) {
             const auto& there = choice.site == nullptr ? *who : who->in(choice.site->site);
             if (there.is_hidden(whole->name, instance.record.node())) continue;
             auto entry = encode_explained(encode_service_entry(instance), choice);
-            if (choice.rule == agent::catalog::Rule::chosen && choice.site != nullptr &&
+            if (choice.rule == agent::verdict::Rule::chosen && choice.site != nullptr &&
                 choice.site->standing.is_dead)
                 entry["Selection"].as_object()["Why"] =
                     "last known state: its site is lost or unreachable, but no other site is left";

@@ -14,9 +14,7 @@ namespace {
 constexpr std::size_t server_nodes_max = 100;
 
 std::size_t status_of(const agent::catalog::InstanceView& instance) {
-    if (instance.hold != agent::catalog::Hold::none) return 5;
-    if (instance.draining) return 4;
-    return instance.maintenance ? 3 : static_cast<std::size_t>(instance.health);
+    return static_cast<std::size_t>(instance.state());
 }
 
 using TagUses = std::map<std::string_view, std::ptrdiff_t>;
@@ -109,8 +107,7 @@ auto states_of(const agent::sites::Sites* sites) {
 }
 
 bool is_same_on_node(const agent::catalog::InstanceView& a, const agent::catalog::InstanceView& b) {
-    return a.modify_index == b.modify_index && a.node == b.node && a.health == b.health &&
-           a.maintenance == b.maintenance && a.draining == b.draining;
+    return a.modify_index == b.modify_index && a.node == b.node && a.state() == b.state();
 }
 
 }  // namespace

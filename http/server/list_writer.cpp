@@ -23,12 +23,7 @@ const void* address_of(const ListItem& item) {
 // For two items with the same address: whether every list has the same text for them.
 bool is_listed_alike(const ListItem& a, const ListItem& b) {
     const auto facts_of = [](const agent::catalog::InstanceView& one) {
-        return std::tie(one.node,
-                        one.health,
-                        one.maintenance,
-                        one.draining,
-                        one.create_index,
-                        one.modify_index);
+        return std::tuple(one.node.get(), one.state(), one.create_index, one.modify_index);
     };
     return a.node != nullptr || facts_of(*a.instance) == facts_of(*b.instance);
 }

@@ -12,8 +12,8 @@
 #include "agent/base/net/kept_sockets.hpp"
 #include "agent/base/net/servers.hpp"
 #include "agent/cluster/rights/permissions.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/connections/targets.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/overview/advice.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
@@ -71,7 +71,7 @@ struct ServerOptions {
     bool script_checks_over_http = false;
     bool follows_containers = false;
     agent::host::Sandbox sandbox = {};           // scripts that cannot work in it are refused
-    agent::catalog::Question dns_question = {};  // for ?explain: what DNS asks
+    agent::verdict::Question dns_question = {};  // for ?explain: what DNS asks
     // How long resolvers may cache answers that contain the service.
     std::function<std::chrono::seconds(const agent::catalog::ServiceView&)> longest_ttl =
         [](const auto&) { return std::chrono::seconds(0); };

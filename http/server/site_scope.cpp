@@ -1,8 +1,8 @@
 #include "http/server/site_scope.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/site_choice.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/cross_origin.hpp"
@@ -33,7 +33,7 @@ bool is_home_left(const agent::catalog::ServiceView* service) {
     });
 }
 
-void keep_needed(std::vector<agent::catalog::Offered>& offered,
+void keep_needed(std::vector<agent::verdict::Offered>& offered,
                  const SiteScope::IsWanted& is_wanted) {
     std::ranges::sort(offered, {}, [](const auto& one) { return one.standing.place; });
     std::vector<agent::catalog::SiteOffer> offers;
@@ -43,7 +43,7 @@ void keep_needed(std::vector<agent::catalog::Offered>& offered,
         offers.push_back({standing, static_cast<std::size_t>(count)});
     }
     agent::catalog::choose_sites(offers, false);
-    std::vector<agent::catalog::Offered> needed;
+    std::vector<agent::verdict::Offered> needed;
     for (std::size_t i = 0; i < offers.size(); ++i)
         if (offers[i].use <= agent::catalog::SiteUse::kept) needed.push_back(offered[i]);
     if (!needed.empty()) offered = std::move(needed);
@@ -131,7 +131,7 @@ std::string SiteScope::name() const {
 
 void SiteScope::split(Recipe::Services& services, const IsWanted& is_wanted) const {
     for (const auto& whole : std::exchange(services, {})) {
-        auto offered = find_offered(*whole, where_);
+        auto offered = agent::verdict::find_offered(*whole, where_);
         if (where_.scope == agent::catalog::Scope::any) {
             std::erase_if(offered, [](const auto& one) { return one.standing.is_barred; });
             if (is_wanted && offered.size() > 1) keep_needed(offered, is_wanted);
@@ -182,11 +182,11 @@ agent::catalog::InstanceView SiteScope::show(const InstanceView& instance) const
     const auto& state = state_of(instance);
     if (state.has_lost(instance)) {
         record.checks.push_back(make_lost_check(record));
-        copy.health = agent::Health::critical;
+        copy.set(agent::catalog::Reason::failed);
     }
     if (state.is_drained && !record.drain) {
         record.drain = agent::Drain{"Its site is drained."};
-        copy.draining = true;
+        copy.set(agent::catalog::Reason::draining);
     }
     copy.record = agent::PackedRecord(record);
     return copy;

@@ -31,10 +31,10 @@ bool has_trait(const InstanceView& instance, const Trait& trait) {
 }  // namespace
 
 State state_of(const InstanceView& instance) {
-    if (instance.maintenance || instance.draining) return State::drained;
-    if (instance.hold != agent::catalog::Hold::none) return State::held;
-    if (instance.health == agent::Health::critical) return State::failing;
-    return instance.health == agent::Health::warning ? State::warning : State::passing;
+    if (instance.is_drained()) return State::drained;
+    if (instance.is_held()) return State::held;
+    if (!instance.is_healthy()) return State::failing;
+    return instance.health() == agent::Health::warning ? State::warning : State::passing;
 }
 
 void Census::add(const InstanceView& instance) {

@@ -2,6 +2,7 @@
 
 #include "agent/discovery/sinks/desired_set.hpp"
 #include "agent/discovery/sinks/sink_reports.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "http/roster/overview.hpp"
@@ -37,7 +38,7 @@ agent::Problems visible_problems(const agent::NodeRecord& host, const Principal&
 // Returns the host's own problem; empty if it has none.
 std::string problem_of(const agent::NodeRecord& host, const Principal& who) {
     if (const auto* check = agent::overview::find_worst(host.checks))
-        return agent::catalog::describe(*check);
+        return agent::verdict::describe(*check);
     for (const auto& problem : visible_problems(host, who))
         if (problem.severity == agent::Severity::problem) return problem.text;
     return {};

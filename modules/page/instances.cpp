@@ -1,6 +1,7 @@
 #include "modules/page/instances.hpp"
 
 #include "agent/base/model/field_json.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -17,6 +18,7 @@ namespace http::page {
 namespace {
 
 namespace catalog = agent::catalog;
+namespace verdict = agent::verdict;
 
 constexpr std::size_t instance_tags_max = 8;
 constexpr std::size_t checks_shown_max = 64;
@@ -51,21 +53,9 @@ bool is_found(const catalog::InstanceView& instance, const Scope& scope, const S
            std::any_of(tags.begin(), tags.end(), [&](auto tag) { return search.is_part_of(tag); });
 }
 
-catalog::Rule rule_of(const catalog::InstanceView& instance) {
-    using catalog::Rule;
-    switch (state_of(instance)) {
-        case State::failing: return Rule::critical;
-        case State::held: return Rule::held;
-        case State::warning: return Rule::warning;
-        case State::drained: return instance.maintenance ? Rule::maintenance : Rule::draining;
-        case State::passing: break;
-    }
-    return Rule::chosen;
-}
-
 json::object encode_row(const catalog::InstanceView& instance) {
     const auto& record = instance.record;
-    const catalog::Choice choice{.instance = &instance, .rule = rule_of(instance)};
+    const auto choice = verdict::by_state(instance);
     json::array tags;
     for (const auto tag : record.tags())
         if (tags.size() < instance_tags_max) tags.push_back(short_text(tag));
@@ -77,9 +67,9 @@ json::object encode_row(const catalog::InstanceView& instance) {
             {"Version", short_text(version_of(instance))},
             {"Tags", std::move(tags)},
             {"State", state_names.at(static_cast<std::size_t>(state_of(instance)))},
-            {"Why", short_text(catalog::explain(choice))},
+            {"Why", short_text(verdict::explain(choice))},
             {"SinceMs", instance.since_ms},
-            {"UntilMs", catalog::end_of(choice)},
+            {"UntilMs", verdict::end_of(choice)},
             {"Drained", record.drain().has_value()}};  // itself, not with its host
 }
 
@@ -110,13 +100,13 @@ void add_details(const Api& api,
                  json::object& row) {
     json::object meta;
     for (const auto& [key, value] : instance.record.meta()) meta[text(key)] = short_text(value);
-    const auto choices = catalog::select(service, api.options.dns_question);
-    const auto& choice = *std::ranges::find(choices, &instance, &catalog::Choice::instance);
+    const auto choices = verdict::select(service, api.options.dns_question);
+    const auto& choice = *std::ranges::find(choices, &instance, &verdict::Choice::instance);
     row["Checks"] = encode_checks(instance);
     row["Meta"] = std::move(meta);
     const bool has_name = api.options.has_dns_name(service.name);
-    row["Answered"] = has_name && catalog::is_in(choice.rule);
-    row["AnsweredWhy"] = short_text(has_name ? catalog::explain(choice)
+    row["Answered"] = has_name && verdict::is_in(choice.rule);
+    row["AnsweredWhy"] = short_text(has_name ? verdict::explain(choice)
                                              : "DNS cannot answer for the service's name");
 }
 

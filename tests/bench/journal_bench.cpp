@@ -83,7 +83,7 @@ public:
             services_[number] = next;
             return entries;
         }
-        const bool fails = instance.health == agent::Health::passing;
+        const bool fails = instance.health() == agent::Health::passing;
         instance = make(next->name,
                         static_cast<int>(at),
                         fails ? agent::Health::critical : agent::Health::passing,
@@ -117,12 +117,10 @@ private:
         check.definition.service_id = service;
         check.status = {health, std::move(output)};
         record.checks = {check};
-        return {.record = agent::PackedRecord(record),
-                .node = std::move(node),
-                .health = health,
-                .create_index = CatalogIndex{index_},
-                .modify_index = CatalogIndex{index_},
-                .since_ms = now_ms_};
+        agent::catalog::InstanceView view(
+            agent::PackedRecord(record), CatalogIndex{index_}, CatalogIndex{index_}, now_ms_);
+        view.attach(std::move(node));
+        return view;
     }
     [[nodiscard]] Entry person(const std::string& service) const {
         return {.time_ms = now_ms_,

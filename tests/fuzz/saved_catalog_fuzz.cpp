@@ -6,13 +6,13 @@
 #include "agent/cluster/rights/acl_table.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
 #include "agent/discovery/catalog/name_list.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/site_views.hpp"
 #include "agent/discovery/following/coverage.hpp"
 #include "agent/discovery/following/excerpt_cache.hpp"
 #include "agent/discovery/following/interest.hpp"
 #include "agent/discovery/registry/earlier_release.hpp"
 #include "agent/discovery/registry/local_service.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/journal/segments.hpp"
 #include "tests/fuzz/fuzz_directory.hpp"
 #include "tests/fuzz/fuzz_input.hpp"
@@ -107,7 +107,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     agent::catalog::SiteViews views({{}, [&](auto name) { return tree.find_service(name); }});
     const auto restored = views.restore(*read.value, tree.restore(*read.value, 0), {});
     for (const auto& [before, after] : restored->services)
-        agent::catalog::select(*after, {.minds_meta = true, .where = {agent::catalog::Scope::any}});
+        agent::verdict::select(*after, {.minds_meta = true, .where = {agent::catalog::Scope::any}});
     // All of it is gone.
     tree.settled(coord::Zxid{1}, coord::Zxid{1}, true, agent::catalog::Guard::TimePoint());
     fuzz::expect(read.value->services.empty() ||

@@ -70,11 +70,9 @@ Record checked_again(const Record& record, Decode decode) {
 void show(agent::NodeRecord node_record, const agent::InstanceRecord& record) {
     const auto node = std::make_shared<const agent::catalog::NodeView>(agent::catalog::NodeView{
         std::move(node_record), agent::CatalogIndex{3}, agent::CatalogIndex{4}});
-    const agent::catalog::InstanceView instance{.record = agent::PackedRecord(record),
-                                                .node = node,
-                                                .health = aggregate(record, &node->record),
-                                                .maintenance = record.drain && record.drain->now,
-                                                .draining = record.drain && !record.drain->now};
+    agent::catalog::InstanceView instance{agent::PackedRecord(record)};
+    instance.attach(node);
+    expect(instance.health() == aggregate(record, &node->record));
     expect(instance.record.unpack() == record);
     const auto& name = record.service.name;
 

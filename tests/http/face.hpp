@@ -139,7 +139,7 @@ inline agent::catalog::Publication web_publication(std::uint64_t index,
         check.definition.name = "Service 'web' check";
         check.definition.service_id = instance.record.id();
         check.definition.ttl = std::chrono::seconds(10);
-        check.status = {instance.health, ""};
+        check.status = {instance.health(), ""};
         support::change_record(instance, [&](auto& record) { record.checks = {check}; });
         instance.modify_index = agent::CatalogIndex{index};
     }

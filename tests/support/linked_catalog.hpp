@@ -45,7 +45,8 @@ public:
             node.record.datacenter = site;
             instance.node = std::make_shared<const agent::catalog::NodeView>(std::move(node));
         }
-        const auto healthy = std::ranges::count_if(remote, agent::catalog::is_serving);
+        const auto healthy =
+            std::ranges::count_if(remote, &agent::catalog::InstanceView::is_healthy);
         std::erase_if(known.parts, [&](const auto& part) { return part.site == site; });
         known.parts.push_back({site, remote, {}, static_cast<std::size_t>(healthy)});
     }

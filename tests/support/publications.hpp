@@ -21,6 +21,14 @@ make_node(const std::string& name, const std::string& address, agent::NodeRecord
         agent::catalog::NodeView{std::move(record)});
 }
 
+// Gives the instance this health, whatever checks it has.
+inline void set_health(agent::catalog::InstanceView& instance, agent::Health health) {
+    using agent::catalog::Reason;
+    for (const auto reason : {Reason::stopped, Reason::flapping}) instance.set(reason, false);
+    instance.set(Reason::warning, health == agent::Health::warning);
+    instance.set(Reason::failed, health == agent::Health::critical);
+}
+
 // Creates an instance on a node. An empty `address` means the node's.
 struct Instance {
     std::shared_ptr<const agent::catalog::NodeView> node;
@@ -56,19 +64,19 @@ make_service(const std::string& name, const std::vector<Instance>& instances) {
             record.node = from.node->record.name;
             record.node_address = from.node->record.address;
         }
-        views.push_back({.record = agent::PackedRecord(record),
-                         .node = from.node,
-                         .health = from.health,
-                         .maintenance = from.maintenance,
-                         .draining = from.draining,
-                         .hold = from.hold});
+        auto& view = views.emplace_back(agent::PackedRecord(record));
+        view.node = from.node;
+        set_health(view, from.health);
+        view.set(agent::catalog::Reason::maintenance, from.maintenance);
+        view.set(agent::catalog::Reason::draining, from.draining);
+        view.set_hold(from.hold);
     }
     return std::make_shared<const agent::catalog::ServiceView>(
         agent::catalog::ServiceView{.name = name, .instances = std::move(views)});
 }
 
 // Lets a test change the instances of a view; they are written back at the end of its life:
-//   edit(web)->front().draining = true;
+//   edit(web)->front().set(Reason::draining);
 class InstanceEditor {
 public:
     explicit InstanceEditor(agent::catalog::ServiceView& view)
@@ -92,7 +100,8 @@ template <class Edit>
 void change_record(agent::catalog::InstanceView& instance, Edit edit) {
     auto record = instance.record.unpack();
     edit(record);
-    instance.record = agent::PackedRecord(record);
+    instance.record = agent::PackedRecord(record);  // Its znode may have another name now.
+    instance.replace(record);
 }
 
 inline agent::catalog::Publication publication(std::uint64_t index) {

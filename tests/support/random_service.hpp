@@ -58,9 +58,9 @@ private:
                               : draw(10) == 0      ? agent::Health::warning
                                                    : agent::Health::passing;
         check.status.output = std::string(draw(3), 'x');
-        agent::catalog::InstanceView instance{.record = agent::PackedRecord(record)};
-        attach(instance, make_node(record.node, "10.0.0." + host));
-        if (draw(20) == 0) instance.hold = agent::catalog::Hold::many;
+        agent::catalog::InstanceView instance{agent::PackedRecord(record)};
+        instance.attach(make_node(record.node, "10.0.0." + host));
+        if (draw(20) == 0) instance.set_hold(agent::catalog::Hold::many);
         return instance;
     }
 

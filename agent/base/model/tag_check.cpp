@@ -56,11 +56,6 @@ bool is_role(std::string_view tag) {
     return word == "primary" || word == "master" || word == "leader";
 }
 
-bool may_have_tag_result(std::string_view octets) {
-    return octets.find(tag_is_given) != std::string_view::npos ||
-           octets.find(tag_is_withheld) != std::string_view::npos;
-}
-
 void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags) {
     for (const auto& check : checks) {
         const auto tag = fold_case(check.definition.tag);

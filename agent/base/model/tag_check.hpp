@@ -28,8 +28,6 @@ Health found_health(const Check& check);
 
 // Whether exactly one instance of a service should have this tag: primary, master or leader.
 bool is_role(std::string_view tag);
-// False only if no check with a tag has a result in these octets of a PackedRecord.
-bool may_have_tag_result(std::string_view octets);
 
 // Removes the tags that these checks decide about, and adds those whose checks all pass.
 void apply_tag_checks(const std::vector<Check>& checks, std::vector<std::string>& tags);

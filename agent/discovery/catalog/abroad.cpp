@@ -92,9 +92,11 @@ make_whole(const std::string& name, Abroad abroad, CatalogIndex index) {
     if (abroad.parts.empty() && !(abroad.here && abroad.home.is_barred)) return abroad.here;
     if (abroad.here) index = std::max(index, abroad.here->index);
     for (const auto& part : abroad.parts) index = std::max(index, part.index);
-    auto instances = instances_of(abroad.here.get());
-    return std::make_shared<const ServiceView>(ServiceView{
-        name, index, std::move(instances), std::make_shared<const Abroad>(std::move(abroad))});
+    auto whole = abroad.here ? *abroad.here : ServiceView();
+    whole.name = name;
+    whole.index = index;
+    whole.abroad = std::make_shared<const Abroad>(std::move(abroad));
+    return std::make_shared<const ServiceView>(std::move(whole));
 }
 
 std::shared_ptr<const ServiceView> narrow(const std::shared_ptr<const ServiceView>& view,

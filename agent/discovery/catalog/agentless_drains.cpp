@@ -46,7 +46,7 @@ void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
         return;
     instance.is_drain_assumed = drain && !is_only_in_list;
     record.drain = std::move(drain);
-    instance.record = PackedRecord(record, instance.record.znode());
+    instance.replace(record);
     if (host != hosts_.end()) instance.since_ms = host->second.modified_ms;
 }
 
@@ -54,7 +54,7 @@ void AgentlessDrains::assume_without_node(InstanceView& instance, bool has_node)
     if (instance.is_drain_assumed) {
         auto record = instance.record.unpack();
         record.drain.reset();
-        instance.record = PackedRecord(record, instance.record.znode());
+        instance.replace(record);
         instance.is_drain_assumed = false;
     }
     if (!has_node && !instance.record.drain()) apply(instance, false);
@@ -66,7 +66,7 @@ bool AgentlessDrains::has_since(const InstanceView& instance) {
     const auto seen_at =
         host.drained.host && instance.node ? instance.node->modify_index : instance.modify_index;
     return host.modify_index == CatalogIndex() || host.modify_index > seen_at ||
-           instance.draining || instance.maintenance;
+           instance.is_drained();
 }
 
 bool AgentlessDrains::has(const PackedRecord& instance) {

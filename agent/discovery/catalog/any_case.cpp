@@ -96,6 +96,7 @@ unite(const std::vector<std::shared_ptr<const ServiceView>>& spellings) {
     for (const auto& view : spellings) {
         all->index = std::max(all->index, view->index);
         instances.insert(instances.end(), view->instances.begin(), view->instances.end());
+        std::ranges::copy(view->vacancies, std::back_inserter(all->vacancies));
     }
     std::stable_sort(instances.begin(), instances.end(), in_order);
     all->instances = std::move(instances);

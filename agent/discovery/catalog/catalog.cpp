@@ -177,6 +177,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
             coord::spawn(io, "lasting list", make_lasting(shared_from_this(), std::move(path)));
         guarding.wake();
         testing_floor.wake();
+        if (const auto due = tree.next_change()) settling.wake_at(*due);
     }
 
     // All agents notice this at once. After random delays the first one does it, and most others

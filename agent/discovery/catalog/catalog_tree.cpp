@@ -3,6 +3,7 @@
 #include "agent/base/model/unit_transition.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/vacancies.hpp"
 #include "coord/base/log.hpp"
 #include "coord/proto/path.hpp"
 #include "coord/proto/zxid_jump.hpp"
@@ -60,10 +61,6 @@ std::pair<std::string_view, std::string_view> node_and_id(std::string_view znode
     return {znode.substr(at + 1), znode.substr(0, at)};
 }
 
-auto state_of(const InstanceView& instance) {
-    return std::tuple(instance.health, instance.maintenance, instance.draining);
-}
-
 bool has_unit_that(bool (*is_so)(const CheckDefinition&, const CheckStatus&),
                    const InstanceView& instance) {
     const auto checks = instance.record.checks();
@@ -75,16 +72,17 @@ bool has_unit_that(bool (*is_so)(const CheckDefinition&, const CheckStatus&),
 // An instance that has passed starts again with its unit, or if a check awaits its first result.
 // One that has failed stays failed until it passes, however often systemd starts it.
 void note_start(InstanceView& now, const InstanceView& before) {
-    if (!now.is_starting) return;
-    now.is_starting = !has_unit_that(has_unit_failed, now);
-    if (!now.is_starting || before.is_starting) return;
+    if (!now.is_starting()) return;
+    now.set(Reason::starting, !has_unit_that(has_unit_failed, now));
+    if (!now.is_starting() || before.is_starting()) return;
     const bool has_failed = lasting_health(before.record.checks()) == Health::critical &&
                             !has_unit_that(is_unit_in_transition, before);
     const auto checks = now.record.checks();
-    now.is_starting = std::any_of(checks.begin(), checks.end(), [&](const Check& check) {
+    const auto starts_anew = [&](const Check& check) {
         return (awaits_start(check.definition) && !has_failed) ||
                (is_polled(check.definition.kind) && check.status == CheckStatus());
-    });
+    };
+    now.set(Reason::starting, std::ranges::any_of(checks, starts_anew));
 }
 
 Parsed<NodeView> read_node_view(const std::string& name, const coord::CachedZnode& znode) {
@@ -145,11 +143,11 @@ void CatalogTree::put_instance(const std::string& service, const coord::CachedZn
     // Release 0.4.0 stored the zeros that mean "not set". Only an SRV record can have the weight 0.
     if (auto& weights = read.value->service.weights; weights.passing == 0 && !read.value->dns)
         weights = {};
-    change = InstanceView{.record = PackedRecord(*read.value, name),
-                          .create_index = to_index(znode.stat.czxid),
-                          .modify_index = to_index(znode.stat.mzxid),
-                          .since_ms = znode.stat.mtime};
-    change->is_starting = !read.value->external && change->record.health() == Health::critical;
+    change.emplace(PackedRecord(*read.value, name),
+                   to_index(znode.stat.czxid),
+                   to_index(znode.stat.mzxid),
+                   znode.stat.mtime);
+    change->set(Reason::starting, !read.value->external && !change->is_healthy());
 }
 
 void CatalogTree::has_read_services(coord::Zxid zxid) {
@@ -309,10 +307,10 @@ void CatalogTree::list_server(const Change<NodeView>& node, CatalogIndex at) {
     const auto name = "@" + node.either().record.name;  // Names of znodes start with an id.
     auto& change = service.changes[name];
     if (!is_server(node.after.get())) return change.reset();
-    change = InstanceView{.record = server_record(node.after->record, name, options_.own_api),
-                          .create_index = node.after->create_index,
-                          .modify_index = node.after->modify_index,
-                          .since_ms = node.after->modified_ms};
+    change.emplace(server_record(node.after->record, name, options_.own_api),
+                   node.after->create_index,
+                   node.after->modify_index,
+                   node.after->modified_ms);
 }
 
 CatalogTree::Service& CatalogTree::touch(const std::string& service, CatalogIndex at) {
@@ -401,7 +399,7 @@ void CatalogTree::save(SavedCatalog& to) const {
 // Its znode has changed, but cannot be read yet. It may have lost its role, or have been drained.
 InstanceView CatalogTree::as_outdated(const InstanceView& saved) {
     auto instance = as_missing(saved);
-    instance.hold = Hold::none;
+    instance.set_hold(Hold::none);
     drains_.apply(instance, false);
     instance.is_drain_assumed = false;  // The drain lasts until the znode is read.
     return instance;
@@ -447,6 +445,11 @@ void CatalogTree::settled(coord::Zxid zxid,
     for (const auto& service : guard_.take_changed()) touch(service, {});
     for (const auto& service : floor_.tests().take_changed())
         if (services_.contains(service)) touch(service, {});
+    while (next_change().value_or(Guard::TimePoint::max()) <= now) {
+        const auto view =
+            find_service(vacancies_end_.extract(vacancies_end_.begin()).value().second);
+        if (view && !view->vacancies.empty()) touch(view->name, {});
+    }
     const bool changed = std::exchange(is_directory_new_, false) || !changed_services_.empty() ||
                          !changed_nodes_.empty();
     changed_at_ = to_index(changed_at);
@@ -516,7 +519,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
             continue;
         }
         // Every write changes the znode's time, but only a new state counts.
-        if (state_of(*change) == state_of(*instance)) change->since_ms = instance->since_ms;
+        if (change->state() == instance->state()) change->since_ms = instance->since_ms;
         note_start(*change, *instance);
     }
     for (auto& [znode, change] : service.changes) {
@@ -536,8 +539,10 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     auto held = guard_.apply(name, living, before, keep_lost(service, std::move(gone)), now);
     if (!held.empty()) living = living.changed({}, std::move(held));
     living = floor_.apply(name, std::move(living), before, now);
+    auto vacancies = find_vacancies(service.view.get(), living, now);
+    if (!vacancies.empty()) vacancies_end_.emplace(vacancies.front().until, name);
     return service.view = std::make_shared<const ServiceView>(
-               ServiceView{name, service.index, std::move(living)});
+               ServiceView{name, service.index, std::move(living), {}, std::move(vacancies)});
 }
 
 void CatalogTree::note_name(Service& service, const InstanceView& instance) {
@@ -577,7 +582,7 @@ void CatalogTree::remove_listed(const std::string& name,
                                 Edit& edit,
                                 std::vector<InstanceView>& gone) {
     for (const auto& instance : before) {
-        if (instance.hold != Hold::none || !ListedInstances::is_listed(instance)) continue;
+        if (instance.is_held() || !ListedInstances::is_listed(instance)) continue;
         count_out(name, instance);
         edit.goes.push_back(&instance);
         if (was_restored_)
@@ -595,7 +600,7 @@ std::vector<InstanceView> CatalogTree::take_listed(const std::string& name,
         if (!has_room(name, instances, options_.instances_max)) break;
         attach_node(instance);
         for (const auto& same : before.with_id(instance.record.node(), instance.record.id()))
-            if (ListedInstances::is_listed(same) && state_of(same) == state_of(instance))
+            if (ListedInstances::is_listed(same) && same.state() == instance.state())
                 instance.since_ms = same.since_ms;
         count_in(name, instance);
         taken.push_back(std::move(instance));
@@ -615,9 +620,9 @@ bool CatalogTree::is_lost(const InstanceView& instance) {
 // Returns the instance with the current state of its node.
 InstanceView CatalogTree::renewed(InstanceView instance) {
     const bool is_node_changed = changed_nodes_.contains(instance.record.node());
-    const auto state = state_of(instance);
+    const auto state = instance.state();
     attach_node(instance);
-    if (is_node_changed && state != state_of(instance) && instance.node)
+    if (is_node_changed && state != instance.state() && instance.node)
         instance.since_ms = instance.node->modified_ms;
     return instance;
 }
@@ -628,7 +633,7 @@ void CatalogTree::attach_node(InstanceView& instance) {
         drains_.apply(instance, changed_drains_.contains(instance.record.node()));
     else
         drains_.assume_without_node(instance, node != nullptr);
-    attach(instance, std::move(node));
+    instance.attach(std::move(node));
 }
 
 void CatalogTree::count_in(const std::string& service, const InstanceView& instance) {
@@ -649,6 +654,10 @@ void CatalogTree::count_out(const std::string& service, const InstanceView& inst
 }
 
 // ---- public functions
+
+std::optional<Guard::TimePoint> CatalogTree::next_change() const {
+    return vacancies_end_.empty() ? std::nullopt : std::optional(vacancies_end_.begin()->first);
+}
 
 void CatalogTree::set_connected(bool connected) {
     if (std::exchange(connected_, connected) == connected) return;

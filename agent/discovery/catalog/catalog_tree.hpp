@@ -52,6 +52,8 @@ public:
     // Publishes all changes reported since the last call, as one step. `changed_at`: the newest
     // transaction that touched anything. `exact`: no further change is pending.
     void settled(coord::Zxid zxid, coord::Zxid changed_at, bool exact, Guard::TimePoint now);
+    // When settled() should be called again at the latest, because a vacancy ends.
+    [[nodiscard]] std::optional<Guard::TimePoint> next_change() const;
     // Returns the znodes of services that the ensemble will soon remove together with a list of
     // instances. Each is returned once.
     std::vector<std::string> take_endangered() { return std::exchange(endangered_, {}); }
@@ -189,6 +191,7 @@ private:
 
     Guard guard_;
     Floor floor_;
+    std::set<std::pair<Guard::TimePoint, std::string>> vacancies_end_;  // with their services
 
     coord::MetricSet metrics_;
     coord::Gauge service_count_{metrics_, "roster_catalog_services", "Services in the catalog."};

@@ -1,8 +1,7 @@
 #include "agent/discovery/catalog/floor.hpp"
 
 #include "agent/base/model/tag_check.hpp"
-#include "agent/base/model/unit_transition.hpp"
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -16,20 +15,12 @@ constexpr unsigned whole_percent = 100;
 constexpr std::chrono::minutes recent_for{10};
 constexpr std::size_t recent_max = 100'000;
 
-// The agent's own checks look at the process and its port, so they are not wrong.
-bool tells_of_end(const Check& check) {
-    const auto& what = check.definition;
-    return check.status.health == Health::critical &&
-           (what.id.starts_with(reach_check_prefix) || is_flap_check(check) ||
-            what.kind == CheckKind::systemd || is_of_container(what));
-}
-
 bool has_role(const InstanceView& instance) {
     return std::ranges::any_of(instance.record.tags(), is_role);
 }
 
 unsigned floor_of(const InstanceView& instance, unsigned otherwise) {
-    if (!may_have_settings(instance)) return otherwise;
+    if (!instance.has_settings()) return otherwise;
     const auto meta = instance.record.meta();
     const auto own = meta.find(std::string(floor_key));
     return own == meta.end() ? otherwise : parse_floor(own->second).value_or(otherwise);
@@ -38,13 +29,8 @@ unsigned floor_of(const InstanceView& instance, unsigned otherwise) {
 }  // namespace
 
 bool may_be_kept(const InstanceView& instance) {
-    if (instance.health != Health::critical || instance.maintenance || instance.draining ||
-        instance.hold != Hold::none || instance.record.port() == 0)
-        return false;
-    const bool has_priority =
-        may_have_settings(instance) && instance.record.meta().contains(std::string(priority_key));
-    return !has_priority && !has_role(instance) &&
-           std::ranges::none_of(instance.record.checks(), tells_of_end);
+    return instance.may_be_failing_wrongly() && !instance.is_held() &&
+           instance.record.port() != 0 && !instance.has_priority() && !has_role(instance);
 }
 
 Floor::Floor(unsigned percent)
@@ -84,10 +70,11 @@ void Floor::note(const std::string& service, const Instances::Change& change, Gu
     const bool was_known = known != services_.end() && known->second.contains(znode);
     if (percent > 0 && before != nullptr && has_role(*before) && !has_role(*after))
         demoted_.add(service, *after, at);
-    const bool has_failed = percent > 0 && after->health == Health::critical && !has_role(*after) &&
-                            (before == nullptr ? vanished_.take(service, *after, at)
-                                               : (was_known || is_serving(*before)) &&
-                                                     (before->is_starting || !after->is_starting));
+    const bool has_failed =
+        percent > 0 && !after->is_healthy() && !has_role(*after) &&
+        (before == nullptr ? vanished_.take(service, *after, at)
+                           : (was_known || before->is_healthy()) &&
+                                 (before->is_starting() || !after->is_starting()));
     if (has_failed && !demoted_.take(service, *after, at)) {
         auto& failed = services_[service][znode];
         failed.percent = percent;
@@ -113,7 +100,7 @@ Floor::count_lacking(const std::string& service, Failures& failures, const Insta
     }
     if (failing == 0) return 0;
     const auto serving =
-        static_cast<std::size_t>(std::count_if(now.begin(), now.end(), is_serving));
+        static_cast<std::size_t>(std::ranges::count_if(now, &InstanceView::is_healthy));
     const auto wanted = ((serving + failing) * percent + whole_percent - 1) / whole_percent;
     return wanted - std::min(wanted, serving);
 }
@@ -135,7 +122,7 @@ Instances Floor::apply(const std::string& service,
     std::vector<const InstanceView*> goes;
     std::vector<InstanceView> comes;
     for (const auto& instance : now) {
-        if (!instance.is_kept && instance.health != Health::critical) continue;
+        if (!instance.is_kept() && instance.is_healthy()) continue;
         const auto failed = failures.find(instance.record.znode());
         const bool is_needed =
             failed != failures.end() && failed->second.may_be_kept && lacking > 0;
@@ -147,9 +134,9 @@ Instances Floor::apply(const std::string& service,
                 service, instance, at, instance.record.external() || failed->second.has_refused);
         }
         const bool is_kept = is_needed && tests_.find(service, instance.record.znode()) != nullptr;
-        if (is_kept == instance.is_kept) continue;
+        if (is_kept == instance.is_kept()) continue;
         goes.push_back(&instance);
-        comes.emplace_back(instance).is_kept = is_kept;
+        comes.emplace_back(instance).set(Reason::kept, is_kept);
     }
     tests_.release_if(service, [&](const InstanceView& instance) {
         const auto failed = failures.find(instance.record.znode());

@@ -3,7 +3,7 @@
 // may be wrong, and the last instance could not take all clients.
 //
 // Fed by:  CatalogTree, with each view of a service; Catalog, with the probes of tests().
-// Read by: select(), through InstanceView::is_kept.
+// Read by: select(), through Reason::kept.
 // Thread:  agent. Pure: time is an argument.
 // Holds:   it keeps only instances that this agent has seen serve, and that accept connections. Their
 //          health stays critical. A service without such an instance costs nothing.

@@ -32,11 +32,11 @@ Place place_of(const InstanceView& instance) {
 }  // namespace
 
 InstanceView as_missing(InstanceView instance) {
-    instance.hold = Hold::missing;
+    instance.set_hold(Hold::missing);
     if (std::ranges::none_of(instance.record.tags(), is_role)) return instance;
     auto record = instance.record.unpack();
     std::erase_if(record.service.tags, is_role);
-    instance.record = PackedRecord(record, instance.record.znode());
+    instance.replace(record);
     return instance;
 }
 
@@ -46,22 +46,22 @@ std::vector<InstanceView> Guard::apply(const std::string& service,
                                        std::vector<InstanceView> lost,
                                        TimePoint now) {
     std::erase_if(lost, [](const auto& instance) {
-        return !is_serving(instance) || instance.record.port() == 0;
+        return !instance.is_healthy() || instance.record.port() == 0;
     });
     if (config_.hold_max.count() == 0) lost.clear();
     if (lost.empty() && !services_.contains(service)) return {};
-    const bool has_lost = std::ranges::count(lost, Hold::none, &InstanceView::hold) > 0;
+    const bool has_lost = !std::ranges::all_of(lost, &InstanceView::is_held);
     auto& losses = services_[service];
     for (auto& instance : lost) {
         std::string znode(instance.record.znode());
-        if (instance.hold == Hold::missing)
+        if (instance.hold() == Hold::missing)
             hold(service, std::move(instance), now);
         else
             losses.insert_or_assign(std::move(znode), Loss{std::move(instance), now, now});
     }
     const Instances none;  // New losses are compared with all.
     forget_returned(losses, living.changes_since(lost.empty() ? before : none));
-    const auto left = has_lost ? std::count_if(living.begin(), living.end(), is_serving) : 0;
+    const auto left = has_lost ? std::ranges::count_if(living, &InstanceView::is_healthy) : 0;
     const auto why = has_lost ? judge(losses, static_cast<std::size_t>(left), now) : Hold::none;
     if (why != Hold::none) hold(losses, why, now);
 
@@ -115,8 +115,8 @@ Hold Guard::judge(const Losses& losses, std::size_t living, TimePoint now) const
 // after their first successful connection.
 void Guard::hold(Losses& losses, Hold why, TimePoint now) {
     for (auto& [znode, loss] : losses) {
-        if (loss.instance.hold != Hold::none || now - loss.since >= window) continue;
-        loss.instance.hold = why;
+        if (loss.instance.is_held() || now - loss.since >= window) continue;
+        loss.instance.set_hold(why);
         loss.next_probe = now;
         loss.is_held = loss.since == now;
         if (loss.is_held) held_.add(1);
@@ -128,7 +128,7 @@ void Guard::hold(const std::string& service,
                  TimePoint now,
                  bool awaits_probe) {
     std::string znode(instance.record.znode());
-    instance.hold = Hold::missing;
+    instance.set_hold(Hold::missing);
     places_.emplace(service, instance.address(), instance.record.port(), znode);
     Loss loss{.instance = std::move(instance), .since = now, .next_probe = now};
     auto& known = services_[service].try_emplace(std::move(znode), loss).first->second;
@@ -208,7 +208,7 @@ void Guard::forget(const std::string& service) {
 bool Guard::has_ended(const std::string& service, Loss& loss, bool is_agent_back, TimePoint now) {
     loss.agent_back_since =
         is_agent_back ? std::optional(loss.agent_back_since.value_or(now)) : std::nullopt;
-    const bool is_watched = loss.instance.hold != Hold::none;
+    const bool is_watched = loss.instance.is_held();
     const bool is_old = now - loss.since >= (is_watched ? config_.hold_max : window);
     if (!is_old && now - loss.agent_back_since.value_or(now) < agent_registers_within) return false;
     let_go(service, loss, is_old ? expired_ : released_);
@@ -223,8 +223,7 @@ std::vector<Guard::Probe> Guard::take_due(TimePoint now, const Test& is_agent_ba
             at = has_ended(service, at->second, is_back, now) ? losses.erase(at) : std::next(at);
         }
         for (auto& [znode, loss] : losses) {
-            if (loss.instance.hold == Hold::none || loss.is_probed || loss.next_probe > now)
-                continue;
+            if (!loss.instance.is_held() || loss.is_probed || loss.next_probe > now) continue;
             if (probes_ == probes_max) break;
             ++probes_;
             loss.is_probed = true;
@@ -250,7 +249,7 @@ void Guard::report(const Probe& probe, bool is_connected, TimePoint now) {
     if (!is_connected) {
         if (++loss.failures < failures_max) return;
         let_go(probe.service, loss, dead_);
-        if (loss.instance.hold == Hold::missing) changed_.insert(probe.service);
+        if (loss.instance.hold() == Hold::missing) changed_.insert(probe.service);
         losses->second.erase(found);
         return;
     }

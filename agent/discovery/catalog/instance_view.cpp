@@ -1,6 +1,8 @@
 #include "agent/discovery/catalog/instance_view.hpp"
 
+#include "agent/base/model/unit_transition.hpp"
 #include "agent/base/net/endpoint.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -31,6 +33,17 @@ LanAddresses keep_hostname(LanAddresses addresses) {
     return addresses;
 }
 
+// The agent's own checks look at an instance's process and its port, so they are not wrong.
+Reason reason_of(const Check& check) {
+    const auto& what = check.definition;
+    if (check.status.health == Health::warning) return Reason::warning;
+    if (what.service_id.empty()) return Reason::failed;
+    if (is_flap_check(check)) return Reason::flapping;
+    const bool is_of_process = what.kind == CheckKind::systemd || is_of_container(what);
+    return is_of_process || what.id.starts_with(reach_check_prefix) ? Reason::stopped
+                                                                    : Reason::failed;
+}
+
 }  // namespace
 
 bool has_short_name_of_node(const InstanceView& instance) {
@@ -59,27 +72,76 @@ LanAddresses lan_addresses(const InstanceView& instance) {
     return keep_hostname(std::move(addresses));
 }
 
-void attach(InstanceView& instance, std::shared_ptr<const NodeView> node) {
-    instance.node = std::move(node);
-    instance.health = instance.record.health();
-    instance.maintenance = instance.draining = false;
-    const auto take = [&](const std::optional<Drain>& drain) {
-        if (drain) (drain->now ? instance.maintenance : instance.draining) = true;
-    };
-    take(instance.record.drain());
-    if (!instance.node) return;
-    instance.health = std::max(instance.health, aggregate(instance.node->record));
-    take(instance.node->record.drain);
+InstanceView::InstanceView(PackedRecord packed,
+                           CatalogIndex created,
+                           CatalogIndex modified,
+                           std::int64_t written_ms)
+    : record(std::move(packed)),
+      create_index(created),
+      modify_index(modified),
+      since_ms(written_ms) {
+    read_settings();
+    attach(nullptr);
 }
 
-bool is_serving(const InstanceView& instance) {
-    return instance.health != Health::critical && !instance.maintenance && !instance.draining;
+void InstanceView::attach(std::shared_ptr<const NodeView> its_node) {
+    node = std::move(its_node);
+    const bool was_starting = is_starting();
+    const bool was_kept = is_kept();
+    reasons_ = 0;
+    set(Reason::starting, was_starting);
+    set(Reason::kept, was_kept);
+    const auto take = [this](const std::vector<Check>& checks, const std::optional<Drain>& drain) {
+        for (const auto& check : checks)
+            if (check.status.health != Health::passing) set(reason_of(check));
+        if (drain) set(drain->now ? Reason::maintenance : Reason::draining);
+    };
+    if (record.health() != Health::passing) take(record.checks(), record.drain());
+    if (node) take(node->record.checks, node->record.drain);
+}
+
+void InstanceView::replace(const InstanceRecord& changed) {
+    record = PackedRecord(changed, record.znode());
+    read_settings();
+}
+
+void InstanceView::set(Reason reason, bool applies) {
+    const auto bit = 1U << static_cast<unsigned>(reason);
+    reasons_ = static_cast<std::uint8_t>(applies ? reasons_ | bit : reasons_ & ~bit);
+}
+
+void InstanceView::read_settings() {
+    const auto meta = record.meta();
+    has_settings_ = has_priority_ = fails_open_ = false;
+    priority_ = 1;
+    for (const auto& [key, value] : meta) {
+        if (key.starts_with("dns-") || key == listener_key) has_settings_ = true;
+        if (key == none_healthy_key) fails_open_ = parse_none_healthy(value).value_or(false);
+        if (key != priority_key) continue;
+        has_priority_ = true;
+        priority_ = parse_priority(value).value_or(priority_);
+    }
+}
+
+bool InstanceView::may_be_failing_wrongly() const {
+    return has(Reason::failed) && may_get_clients() && !has(Reason::flapping);
+}
+
+bool InstanceView::is_only_flapping(Health worst) const {
+    const bool warns_too_much = has(Reason::warning) && worst == Health::passing;
+    return has(Reason::flapping) && may_get_clients() && !has(Reason::failed) && !warns_too_much;
+}
+
+State InstanceView::state() const {
+    if (has(Reason::maintenance)) return State::maintenance;
+    if (has(Reason::draining)) return State::draining;
+    return is_held() ? State::held : static_cast<State>(health());
 }
 
 bool in_order(const InstanceView& a, const InstanceView& b) {
     const auto order_of = [](const InstanceView& instance) {
         const auto& record = instance.record;
-        return std::tuple(instance.hold != Hold::none, record.node(), record.id(), record.znode());
+        return std::tuple(instance.is_held(), record.node(), record.id(), record.znode());
     };
     return order_of(a) < order_of(b);
 }

@@ -32,30 +32,104 @@ enum class Hold : std::uint8_t {
     missing,  // a restored core, or the list of a source, lacks it
 };
 
-// The znode's record, combined with the state of its node. Cheap to copy: successive views of a
-// service share what did not change.
-struct InstanceView {
-    PackedRecord record;
-    std::shared_ptr<const NodeView> node = {};  // null while the node's own znode is not known
-    Health health = Health::critical;           // aggregate of instance and node
-    bool maintenance = false;                   // it or its node is out of service: see Drain::now
-    bool draining = false;
-    Hold hold = Hold::none;
-    bool is_starting : 1 =
-        false;                 // its checks have not passed since it came, or since they began anew
-    bool is_kept : 1 = false;  // in the answers although it is critical: see Floor
-    bool is_drain_assumed : 1 = false;  // It has the drain only until its host's agent is known.
-    CatalogIndex create_index{};
-    CatalogIndex modify_index{};
-    // When health, maintenance or draining last changed, in milliseconds since 1970. If that was
-    // before this agent started: when the znode was last written.
-    std::int64_t since_ms = 0;
+// What is known against an instance. Any number of reasons may apply at once.
+enum class Reason : std::uint8_t {
+    warning,      // a check of the instance or of its node warns
+    failed,       // a check of the instance or of its node is critical, and may be wrong
+    stopped,      // its agent sees that its unit, its container or its port is not up
+    flapping,     // its agent keeps it out, because it fails again and again
+    draining,     // it or its node is drained
+    maintenance,  // the same, and current clients should leave as well: see Drain::now
+    starting,     // its checks have not passed since it came, or since they began anew
+    kept,         // it has failed, but the floor keeps it in the answers: see Floor
+};
+
+// The one word that outputs show for an instance. The first three are those of Health.
+enum class State : std::uint8_t { passing, warning, critical, maintenance, draining, held };
+
+// The znode's record, combined with the state of its node. Evidence sets its reasons, and readers ask
+// the questions below. Cheap to copy: successive views of a service share what did not change.
+class InstanceView {
+public:
+    explicit InstanceView(PackedRecord packed,
+                          CatalogIndex created = {},
+                          CatalogIndex modified = {},
+                          std::int64_t written_ms = 0);
+
+    // Reads the checks and the drains of the record, and those of its node, which may be null.
+    void attach(std::shared_ptr<const NodeView> its_node);
+    // Takes another record, and reads its settings. The reasons stay until attach().
+    void replace(const InstanceRecord& changed);
+    void set(Reason reason, bool applies = true);
+    void set_hold(Hold why) { hold_ = why; }
+
+    // It is neither critical nor drained.
+    [[nodiscard]] bool is_healthy() const { return health() != Health::critical; }
+    // It is healthy and its host is there, so it can take the clients of another instance.
+    [[nodiscard]] bool counts_as_capacity() const { return is_healthy() && !is_held(); }
+    // It is in some host's answers, or a fallback may put it there at any moment.
+    [[nodiscard]] bool may_get_clients() const { return !is_drained() && !has(Reason::stopped); }
+    // It is critical, and not on purpose.
+    [[nodiscard]] bool is_failing() const { return !is_healthy() && !is_drained(); }
+    [[nodiscard]] bool is_drained() const {
+        return has(Reason::draining) || has(Reason::maintenance);
+    }
+    [[nodiscard]] bool is_held() const { return hold_ != Hold::none; }
+    [[nodiscard]] bool is_starting() const { return has(Reason::starting); }
+    [[nodiscard]] bool is_kept() const { return has(Reason::kept); }
+    // Only checks that may be wrong keep it out.
+    [[nodiscard]] bool may_be_failing_wrongly() const;
+    // It would be at least this healthy if its agent did not keep it out for flapping.
+    [[nodiscard]] bool is_only_flapping(Health worst) const;
+
+    // The worst of its checks and of its node's; critical while it is drained.
+    [[nodiscard]] Health health() const;
+    [[nodiscard]] State state() const;
+    [[nodiscard]] Hold hold() const { return hold_; }
+    [[nodiscard]] bool has_same_reasons(const InstanceView& other) const {
+        return reasons_ == other.reasons_ && hold_ == other.hold_;
+    }
+
+    // False if its metadata has no key of meta_settings.hpp. Reading the metadata is expensive.
+    [[nodiscard]] bool has_settings() const { return has_settings_; }
+    [[nodiscard]] bool has_priority() const { return has_priority_; }
+    [[nodiscard]] std::uint16_t priority() const { return priority_; }
+    [[nodiscard]] bool fails_open() const { return fails_open_; }  // dns-none-healthy = "all"
 
     // The instance's own address, or its node's.
     [[nodiscard]] std::string_view address() const;
     // The instance's own zone, or its node's; empty if neither has one.
     [[nodiscard]] std::string_view zone() const;
+
+    PackedRecord record;
+    std::shared_ptr<const NodeView> node;  // null while the node's own znode is not known
+    CatalogIndex create_index;
+    CatalogIndex modify_index;
+    // When its state last changed, in milliseconds since 1970. If that was before this agent started:
+    // when the znode was last written.
+    std::int64_t since_ms;
+    bool is_drain_assumed = false;  // It has the drain only until its host's agent is known.
+
+private:
+    [[nodiscard]] bool has(Reason reason) const {
+        return (reasons_ >> static_cast<unsigned>(reason) & 1U) != 0;
+    }
+    void read_settings();
+
+    std::uint8_t reasons_ = 0;  // a bit for each Reason
+    Hold hold_ = Hold::none;
+    bool has_settings_ : 1 = false;
+    bool has_priority_ : 1 = false;
+    bool fails_open_ : 1 = false;
+    std::uint16_t priority_ = 1;
 };
+
+inline Health InstanceView::health() const {
+    const bool is_critical = has(Reason::failed) || has(Reason::stopped) || has(Reason::flapping);
+    if (is_critical || is_drained()) return Health::critical;
+    return has(Reason::warning) ? Health::warning : Health::passing;
+}
+
 static_assert(sizeof(InstanceView) <= 56, "a million of them are held");
 
 // Return the addresses that DNS answers with; some may be empty. As in Consul, the tagged addresses
@@ -68,10 +142,6 @@ LanAddresses lan_addresses(const InstanceView& instance);
 // or of an SRV record, so such an instance has its node's addresses.
 bool has_short_name_of_node(const InstanceView& instance);
 
-// Combines the instance's record with its node, which may be null.
-void attach(InstanceView& instance, std::shared_ptr<const NodeView> node);
-// Whether it is neither critical nor drained.
-bool is_serving(const InstanceView& instance);
 // Whether `a` stands before `b` in a service's instances.
 bool in_order(const InstanceView& a, const InstanceView& b);
 

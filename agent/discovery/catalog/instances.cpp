@@ -10,22 +10,11 @@ namespace {
 constexpr std::size_t block_instances_max = 48;
 constexpr std::size_t block_instances_min = 12;  // A shorter one joins the next, if there is one.
 
-bool is_held(const InstanceView& instance) { return instance.hold != Hold::none; }
-
 bool is_equal(const InstanceView& a, const InstanceView& b) {
     const auto rest_of = [](const InstanceView& one) {
-        return std::tuple(one.node.get(),
-                          one.health,
-                          one.maintenance,
-                          one.draining,
-                          one.hold,
-                          one.is_starting,
-                          one.is_kept,
-                          one.create_index,
-                          one.modify_index,
-                          one.since_ms);
+        return std::tuple(one.node.get(), one.create_index, one.modify_index, one.since_ms);
     };
-    return rest_of(a) == rest_of(b) &&
+    return rest_of(a) == rest_of(b) && a.has_same_reasons(b) &&
            (a.record.is_same(b.record) || a.record.octets() == b.record.octets());
 }
 
@@ -62,19 +51,19 @@ const InstanceView& Instances::operator[](std::size_t place) const {
 }
 
 Instances::Range Instances::on_node(std::string_view node) const {
-    return {
-        partition_point([&](const auto& one) { return !is_held(one) && one.record.node() < node; }),
-        partition_point(
-            [&](const auto& one) { return !is_held(one) && one.record.node() <= node; })};
+    return {partition_point(
+                [&](const auto& one) { return !one.is_held() && one.record.node() < node; }),
+            partition_point(
+                [&](const auto& one) { return !one.is_held() && one.record.node() <= node; })};
 }
 
 Instances::Range Instances::held() const {
-    return {partition_point([](const auto& one) { return !is_held(one); }), end()};
+    return {partition_point([](const auto& one) { return !one.is_held(); }), end()};
 }
 
 Instances::Range Instances::with_id(std::string_view node, std::string_view id) const {
     const auto key_of = [](const InstanceView& one) {
-        return std::tuple(is_held(one), one.record.node(), one.record.id());
+        return std::tuple(one.is_held(), one.record.node(), one.record.id());
     };
     const std::tuple key(false, node, id);
     const auto first = partition_point([&](const auto& one) { return key_of(one) < key; });

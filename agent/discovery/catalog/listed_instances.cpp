@@ -61,10 +61,10 @@ bool ListedInstances::put(const std::string& service, const coord::CachedZnode& 
     list.instances.reserve(read->places.size());
     for (const auto& place : read->places) {
         const auto name = mark + net::format(place);
-        list.instances.push_back({.record = PackedRecord(to_record(service, place), name),
-                                  .create_index = to_index(znode.stat.czxid),
-                                  .modify_index = to_index(znode.stat.mzxid),
-                                  .since_ms = znode.stat.mtime});
+        list.instances.emplace_back(PackedRecord(to_record(service, place), name),
+                                    to_index(znode.stat.czxid),
+                                    to_index(znode.stat.mzxid),
+                                    znode.stat.mtime);
     }
     std::sort(list.instances.begin(), list.instances.end(), in_order);
     return true;

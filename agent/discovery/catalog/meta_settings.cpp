@@ -1,13 +1,16 @@
 // Tested by: tests/system/warnings_test.py
 #include "agent/discovery/catalog/meta_settings.hpp"
 
+#include "agent/base/config/settings/dns.hpp"
 #include "agent/base/config/spelling.hpp"
 #include "agent/base/model/external_check.hpp"
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/views.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <span>
 
 namespace agent::catalog {
@@ -15,31 +18,31 @@ namespace {
 
 constexpr std::size_t alpn_bytes_max = 255;
 constexpr std::size_t scheme_bytes_max = 62;  // a label, less the underscore
-constexpr std::string_view listener_key = "check-listener";
 
 struct MetaSetting {
     std::string_view key;
-    bool (*takes)(std::string_view key, const std::string& value);
+    bool (*takes)(const std::string& value);
     const char* values;
 };
 
 template <auto Parse>
-bool is_parsed(std::string_view, const std::string& value) {
+bool is_parsed(const std::string& value) {
     return Parse(value).has_value();
 }
 
-bool is_read_for_choice(std::string_view key, const std::string& value) {
-    Choice choice;
-    return read_settings({{std::string(key), value}}, choice) == 0;
+std::optional<std::uint16_t> parse_number(std::string_view text, std::uint16_t max) {
+    std::uint16_t number = 0;
+    const auto* const end = text.data() + text.size();
+    const auto read = std::from_chars(text.data(), end, number);
+    if (read.ec != std::errc{} || read.ptr != end || number > max) return std::nullopt;
+    return number;
 }
 
-bool is_true_or_false(std::string_view, const std::string& value) {
-    return value == "true" || value == "false";
-}
+bool is_true_or_false(const std::string& value) { return value == "true" || value == "false"; }
 
 constexpr auto settings_of_service = std::to_array<MetaSetting>({
-    {priority_key, is_read_for_choice, "a whole number from 0 to 32767"},
-    {none_healthy_key, is_read_for_choice, R"("all" or "none")"},
+    {priority_key, is_parsed<parse_priority>, "a whole number from 0 to 32767"},
+    {none_healthy_key, is_parsed<parse_none_healthy>, R"("all" or "none")"},
     {floor_key, is_parsed<parse_floor>, R"(a whole percentage from 0 to 100, such as "60")"},
     {ttl_key, is_parsed<parse_ttl>, R"(a duration of at most 168h, such as "30s")"},
     {addresses_key, is_parsed<parse_addresses>, "a whole number from 0 to 1000"},
@@ -68,7 +71,7 @@ std::string name_ignored(std::span<const MetaSetting> settings,
     };
     for (const auto& [key, takes, values] : settings) {
         if (const auto found = meta.find(std::string(key)); found != meta.end()) {
-            if (!takes(key, found->second)) add(found->first, values);
+            if (!takes(found->second)) add(found->first, values);
             continue;
         }
         for (const auto& [given, value] : meta)
@@ -78,6 +81,54 @@ std::string name_ignored(std::span<const MetaSetting> settings,
 }
 
 }  // namespace
+
+std::optional<std::uint16_t> parse_priority(std::string_view text) {
+    return parse_number(text, priority_max);
+}
+
+std::optional<bool> parse_none_healthy(std::string_view text) {
+    return text == "all" || text == "none" ? std::optional(text == "all") : std::nullopt;
+}
+
+std::optional<std::chrono::seconds> parse_ttl(std::string_view text) {
+    const auto duration = net::parse_duration(text);
+    if (!duration || *duration > ttl_max) return std::nullopt;
+    return std::chrono::duration_cast<std::chrono::seconds>(*duration);
+}
+
+std::optional<std::uint16_t> parse_floor(std::string_view text) {
+    if (text.ends_with('%')) text.remove_suffix(1);
+    return parse_number(text, 100);
+}
+
+std::optional<std::uint16_t> parse_addresses(std::string_view text) {
+    return parse_number(text, addresses_max);
+}
+
+std::chrono::seconds configured_ttl(const ServiceTtls& configured,
+                                    const std::string& service,
+                                    std::chrono::seconds otherwise) {
+    std::size_t longest = 0;
+    for (const auto& [pattern, ttl] : configured) {
+        if (is_same_name(pattern, service)) return ttl;
+        if (pattern.size() <= longest || !covers(pattern, service)) continue;
+        longest = pattern.size();
+        otherwise = ttl;
+    }
+    return otherwise;
+}
+
+std::chrono::seconds longest_ttl(const config::DnsConfig& config, const ServiceView& service) {
+    auto longest = configured_ttl(config.service_ttl, service.name, config.ttl);
+    for (const auto& instance : service.instances) {
+        if (!instance.has_settings()) continue;
+        const auto meta = instance.record.meta();
+        const auto own = meta.find(std::string(ttl_key));
+        if (own == meta.end()) continue;
+        longest = std::max(longest, parse_ttl(own->second).value_or(longest));
+    }
+    return longest;
+}
 
 std::optional<std::string> parse_alpn(std::string_view text) {
     std::string wire;
@@ -109,11 +160,8 @@ std::string warn_of_service_meta(const std::map<std::string, std::string>& meta)
     return name_ignored(settings_of_service, meta);
 }
 
-// The metadata is expensive to read.
 std::string warn_of_service_meta(const InstanceView& instance) {
-    const bool has_any = may_have_settings(instance) ||
-                         instance.record.octets().find(listener_key) != std::string_view::npos;
-    return has_any ? warn_of_service_meta(instance.record.meta()) : "";
+    return instance.has_settings() ? warn_of_service_meta(instance.record.meta()) : "";
 }
 
 std::string warn_of_node_meta(const std::map<std::string, std::string>& meta) {

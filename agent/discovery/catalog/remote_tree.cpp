@@ -35,11 +35,11 @@ Parsed<InstanceView> RemoteTree::read(const RemoteName& name, const coord::Cache
     record.value->service.id = name.id;
     record.value->node = name.node;
     record.value->datacenter = name.site;
-    InstanceView instance{.record = PackedRecord(*record.value),
-                          .create_index = to_index(znode.stat.czxid),
-                          .modify_index = to_index(znode.stat.mzxid),
-                          .since_ms = znode.stat.mtime};
-    attach(instance, std::move(*node.value));
+    InstanceView instance(PackedRecord(*record.value),
+                          to_index(znode.stat.czxid),
+                          to_index(znode.stat.mzxid),
+                          znode.stat.mtime);
+    instance.attach(std::move(*node.value));
     return {std::move(instance), {}};
 }
 
@@ -118,10 +118,7 @@ void RemoteTree::apply(SitePart& part, Edit& edit) {
         for (const auto& before : part.instances.with_id(key.first, key.second)) {
             gone.push_back(&before);
             count(part, before, -1);
-            const auto state_of = [](const InstanceView& one) {
-                return std::tuple(one.health, one.maintenance, one.draining);
-            };
-            if (instance && state_of(*instance) == state_of(before))
+            if (instance && instance->state() == before.state())
                 instance->since_ms = before.since_ms;
         }
         if (!instance) continue;
@@ -139,7 +136,7 @@ void RemoteTree::apply(SitePart& part, Edit& edit) {
 void RemoteTree::count(SitePart& part, const InstanceView& instance, int by) {
     const auto step = static_cast<std::size_t>(by);  // It wraps around for -1.
     count_.add(by);
-    if (is_serving(instance)) part.healthy += step;
+    if (instance.is_healthy()) part.healthy += step;
     if ((sizes_[part.site] += step) == 0) sizes_.erase(part.site);
 }
 

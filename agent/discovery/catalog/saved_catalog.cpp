@@ -118,12 +118,12 @@ Instances read_instances(coord::Decoder& in, const Nodes& nodes) {
             in.fail();
             break;
         }
-        InstanceView instance{.record = std::move(*record)};
+        InstanceView instance(std::move(*record));
         instance.create_index = get_index(in);
         instance.modify_index = get_index(in);
         instance.since_ms = in.int64();
         const auto node = nodes.find(instance.record.node());
-        attach(instance, node == nodes.end() ? nullptr : node->second);
+        instance.attach(node == nodes.end() ? nullptr : node->second);
         if (!instances.empty() && !in_order(instances.back(), instance)) in.fail();
         instances.push_back(std::move(instance));
     }
@@ -160,7 +160,7 @@ sites::Site read_saved_site(coord::Decoder& in, PartsByService& parts) {
     const auto nodes = read_nodes(in);
     for (auto left = count(in); left > 0 && !in.failed(); --left) {
         const auto read = read_service(in, nodes);
-        const auto healthy = std::ranges::count_if(read->instances, is_serving);
+        const auto healthy = std::ranges::count_if(read->instances, &InstanceView::is_healthy);
         parts[read->name].push_back(
             {site.name, read->instances, read->index, static_cast<std::size_t>(healthy)});
     }
@@ -232,7 +232,7 @@ void read(coord::Decoder& in, SavedCatalog& catalog) {
 std::shared_ptr<const ServiceView> without_holds(std::shared_ptr<const ServiceView> service) {
     if (service->instances.held().empty()) return service;
     auto instances = service->instances.to_vector();
-    for (auto& instance : instances) instance.hold = Hold::none;
+    for (auto& instance : instances) instance.set_hold(Hold::none);
     std::sort(instances.begin(), instances.end(), in_order);
     return std::make_shared<const ServiceView>(
         ServiceView{service->name, service->index, std::move(instances)});

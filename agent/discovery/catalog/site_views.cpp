@@ -68,8 +68,8 @@ SiteViews::Service& SiteViews::track(const std::string& name,
 
 void SiteViews::set_here(Service& service, std::shared_ptr<const ServiceView> here) {
     for (const auto& [before, after] : changed_instances(service.here.get(), here.get())) {
-        if (after != nullptr && is_serving(*after)) ++service.healthy_here;
-        if (before != nullptr && is_serving(*before)) --service.healthy_here;
+        if (after != nullptr && after->is_healthy()) ++service.healthy_here;
+        if (before != nullptr && before->is_healthy()) --service.healthy_here;
     }
     service.here = std::move(here);
 }

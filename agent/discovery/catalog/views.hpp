@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,12 +24,23 @@ namespace agent::catalog {
 
 struct Abroad;
 
+// Instances that have left a zone lately, and that no others have replaced: see vacancies.hpp.
+struct Vacancy {
+    std::string zone;
+    std::set<std::string> tags;  // in lower case
+    std::size_t count = 1;
+    std::chrono::steady_clock::time_point until;
+
+    bool operator==(const Vacancy&) const = default;
+};
+
 // A service without instances stays known (its name answers NODATA) until its znode is removed.
 struct ServiceView {
     std::string name;
     CatalogIndex index{};  // newest zxid that changed anything in here, removals included
     Instances instances;
     std::shared_ptr<const Abroad> abroad = {};  // its instances in other sites: see abroad.hpp
+    std::vector<Vacancy> vacancies = {};        // the oldest first
 };
 
 // Returns none for null.

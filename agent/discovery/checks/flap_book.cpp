@@ -100,8 +100,7 @@ bool has_stand_in(const catalog::ServiceView& service,
                   const InstanceRecord& flapping,
                   const gate::UnreachedByClient& unreached) {
     return std::ranges::any_of(service.instances, [&](const catalog::InstanceView& other) {
-        const bool serves = other.health == Health::passing && other.hold == catalog::Hold::none &&
-                            !other.draining && !other.maintenance;
+        const bool serves = other.state() == catalog::State::passing;
         const bool is_itself =
             other.record.node() == flapping.node && other.record.id() == flapping.service.id;
         return serves && !is_itself && !is_said_to_flap(other) &&

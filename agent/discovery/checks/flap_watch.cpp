@@ -7,11 +7,12 @@
 #include "agent/base/model/unit_transition.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/checks/flap_book.hpp"
 #include "agent/discovery/gate/unreached.hpp"
 #include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <boost/asio/io_context.hpp>
 
@@ -81,7 +82,7 @@ void FlapWatch::note(const registry::Failing& failing) {
     const auto loss = role.empty() ? "" : "it has lost the tag " + role + " because of ";
     book_.note({.id = id,
                 .service = service,
-                .why = check ? loss + catalog::describe(*check) : end,
+                .why = check ? loss + verdict::describe(*check) : end,
                 .registered_ms = instance->registered_ms,
                 .did_serve = lasting_health(instance->checks) != Health::critical &&
                              aggregate(node) != Health::critical,

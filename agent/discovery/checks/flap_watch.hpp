@@ -7,7 +7,7 @@
 // Thread:  agent.
 // Holds:   an instance does not fail while it is drained, has a permit, or was told to stop. It is
 //          kept out only while it has a stand-in. If this agent cannot publish the end of that,
-//          catalog::select() takes the instance back. A restart of the agent forgets all counts.
+//          verdict::select() takes the instance back. A restart of the agent forgets all counts.
 
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/catalog.hpp"

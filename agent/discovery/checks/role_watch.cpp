@@ -40,7 +40,7 @@ std::string find_role_fault(const catalog::Catalog& catalog,
     bool is_reporter = false;
     bool is_undecided = false;
     for (const auto& instance : service.instances) {
-        if (instance.hold != catalog::Hold::none) continue;
+        if (instance.is_held()) continue;
         const auto& record = instance.record;
         if (catalog::has_tag(instance, tag))
             holders.push_back(fmt::format("{} on {}", record.id(), record.node()));

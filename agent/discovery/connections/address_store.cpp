@@ -1,8 +1,8 @@
 // Tested by: tests/system/virtual_addresses_test.py
 #include "agent/discovery/connections/address_store.hpp"
 
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/connections/saved_addresses.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
@@ -31,7 +31,7 @@ Parsed<SavedAddresses> load_addresses(const std::filesystem::path& path) {
 // The tags that an instance has, or that one of its checks decides about.
 std::set<std::string> list_possible_tags(const catalog::ServiceView& service) {
     std::set<std::string> tags;
-    for (const auto& offered : catalog::find_offered(service, {catalog::Scope::plain})) {
+    for (const auto& offered : verdict::find_offered(service, {catalog::Scope::plain})) {
         for (const auto& instance : *offered.instances) {
             for (const auto tag : instance.record.tags()) tags.insert(fold_case(tag));
             for (const auto& check : instance.record.checks())

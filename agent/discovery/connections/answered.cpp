@@ -13,10 +13,10 @@ namespace {
 using AnsweredTags = std::map<std::string_view, std::size_t, catalog::FoldedOrder>;  // instances
 
 // A name with a tag fails over by itself: `primary.db` does so while `db` still has a replica here.
-bool is_in_for_a_tag(const catalog::Choice& choice, const AnsweredTags& answered) {
-    const bool is_spare = choice.rule == catalog::Rule::stand_by ||
-                          choice.rule == catalog::Rule::next_site ||
-                          choice.rule == catalog::Rule::other_site;
+bool is_in_for_a_tag(const verdict::Choice& choice, const AnsweredTags& answered) {
+    const bool is_spare = choice.rule == verdict::Rule::stand_by ||
+                          choice.rule == verdict::Rule::next_site ||
+                          choice.rule == verdict::Rule::other_site;
     const auto has_too_few = [&](std::string_view tag) {
         return !answered.contains(tag) || (answered.at(tag) < choice.standing.min && !is_role(tag));
     };
@@ -24,32 +24,22 @@ bool is_in_for_a_tag(const catalog::Choice& choice, const AnsweredTags& answered
            std::ranges::any_of(choice.instance->record.tags(), has_too_few);
 }
 
-bool gets_clients(const catalog::Choice& choice) {
-    return catalog::is_in(choice.rule) && choice.rule != catalog::Rule::stand_by;
+bool gets_clients(const verdict::Choice& choice) {
+    return verdict::is_in(choice.rule) && choice.rule != verdict::Rule::stand_by;
 }
 
 }  // namespace
 
-// Apart from failing open, other instances only decide about an instance's priority.
-bool AnsweredEndpoints::is_in(const catalog::InstanceView* instance, bool is_open) const {
-    if (instance == nullptr) return false;
-    std::vector<catalog::Choice> alone{{.instance = instance, .fail_open = is_open}};
-    catalog::select(alone, question_);
-    return catalog::is_in(is_open ? alone.front().rule : catalog::judge(*instance, question_));
-}
-
-bool AnsweredEndpoints::fails_open(const catalog::InstanceView* instance) const {
-    catalog::Choice choice;
-    if (instance != nullptr && question_.minds_meta)
-        catalog::read_settings(instance->record.meta(), choice);
-    return choice.fail_open;
+// Apart from the fallback, other instances only decide about an instance's priority.
+bool AnsweredEndpoints::is_in(const catalog::InstanceView* instance, verdict::Fallback last) const {
+    return instance != nullptr && fallback_of(*instance, question_) <= last;
 }
 
 AnsweredEndpoints::Abroad
 AnsweredEndpoints::find_in_other_sites(const catalog::ServiceView* view) const {
     if (view == nullptr || !view->abroad) return {};
     Abroad abroad{.nodes = {}, .replaces_home = true};
-    const auto choices = catalog::select(*view, question_);
+    const auto choices = verdict::select(*view, question_);
     AnsweredTags tags;
     for (const auto& choice : choices)
         if (gets_clients(choice))
@@ -70,15 +60,13 @@ std::vector<host::Endpoint>
 AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::ServiceView> view) {
     auto& service = services_[name];
     const auto before = std::exchange(service.view, std::move(view));
-    const bool was_open = service.is_open();
+    const auto last_before = service.count.last_needed();
     auto changes = catalog::changed_instances(before.get(), service.view.get());
     for (const auto& [was, is] : changes) {
-        service.healthy += static_cast<std::size_t>(is_in(is, false));
-        service.healthy -= static_cast<std::size_t>(is_in(was, false));
-        service.failing_open += static_cast<std::size_t>(fails_open(is));
-        service.failing_open -= static_cast<std::size_t>(fails_open(was));
+        if (is != nullptr) service.count.add(*is, question_, 1);
+        if (was != nullptr) service.count.add(*was, question_, -1);
     }
-    if (service.is_open() != was_open) {
+    if (service.count.last_needed() != last_before) {
         changes = catalog::changed_instances(before.get(), nullptr);
         for (const auto& instance : catalog::instances_of(service.view.get()))
             changes.push_back({.after = &instance});
@@ -87,7 +75,7 @@ AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::S
         std::exchange(service.abroad, find_in_other_sites(service.view.get()));
     for (const auto& [endpoint, node] : service.abroad.nodes) ++endpoints_[{endpoint, &service}];
     for (const auto& [was, is] : changes) {
-        if (is_in(is, service.is_open()))
+        if (is_in(is, service.count.last_needed()))
             for (const auto& endpoint : endpoints_of(*is)) ++endpoints_[{endpoint, &service}];
     }
     std::vector<host::Endpoint> gone;
@@ -96,7 +84,7 @@ AnsweredEndpoints::put(const std::string& name, std::shared_ptr<const catalog::S
         if (!contains(endpoint)) gone.push_back(endpoint);
     };
     for (const auto& [was, is] : changes)
-        if (is_in(was, was_open)) std::ranges::for_each(endpoints_of(*was), remove);
+        if (is_in(was, last_before)) std::ranges::for_each(endpoints_of(*was), remove);
     for (const auto& [endpoint, node] : abroad_before.nodes) remove(endpoint);
     if (!service.view) services_.erase(name);
     return gone;
@@ -147,7 +135,7 @@ std::string AnsweredEndpoints::node_at(const host::Endpoint& endpoint) const {
         for (const auto& instance : service.view->instances) {
             if (by_text && instance.address() != address) continue;
             if (std::ranges::count(endpoints_of(instance), endpoint) > 0 &&
-                is_in(&instance, service.is_open()))
+                is_in(&instance, service.count.last_needed()))
                 return std::string(instance.record.node());
         }
     }
@@ -165,17 +153,17 @@ bool AnsweredEndpoints::has_others(const host::Endpoint& endpoint,
         const auto answers = [&](const auto& instance) {
             return std::ranges::none_of(endpoints_of(instance), fails);
         };
-        const auto serves = [&](const catalog::Choice& choice) {
+        const auto serves = [&](const verdict::Choice& choice) {
             return choice.site != nullptr && gets_clients(choice) && answers(*choice.instance);
         };
         if (!service->abroad.nodes.empty() &&
-            std::ranges::any_of(catalog::select(*service->view, question_), serves))
+            std::ranges::any_of(verdict::select(*service->view, question_), serves))
             return true;
         if (service->abroad.replaces_home) return false;
         const auto* corrected = find_corrected ? find_corrected(service->view->name) : nullptr;
         const auto& view = corrected != nullptr ? *corrected : *service->view;
         return std::ranges::any_of(view.instances, [&](const auto& instance) {
-            return is_in(&instance, service->is_open()) && answers(instance);
+            return is_in(&instance, service->count.last_needed()) && answers(instance);
         });
     });
 }

@@ -8,7 +8,8 @@
 //          if it has a tag that too few instances in the answer have.
 
 #include "agent/base/host/sockets.hpp"
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/fallback.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -27,7 +28,7 @@ public:
     // Returns the service as this host answers it without the core; null if that is the catalog's.
     using FindCorrected = std::function<const catalog::ServiceView*(const std::string& name)>;
 
-    explicit AnsweredEndpoints(catalog::Question question) : question_(std::move(question)) {}
+    explicit AnsweredEndpoints(verdict::Question question) : question_(std::move(question)) {}
 
     // Takes the state of a service; null: it was removed. Returns its endpoints that are no longer
     // in any answer.
@@ -54,19 +55,15 @@ private:
     };
     struct Service {
         std::shared_ptr<const catalog::ServiceView> view;
-        std::size_t healthy = 0;       // instances that are in the answers by their own state
-        std::size_t failing_open = 0;  // instances with dns-none-healthy = "all"
+        verdict::FallbackCount count;
         Abroad abroad;
-
-        [[nodiscard]] bool is_open() const { return healthy == 0 && failing_open > 0; }
     };
 
     [[nodiscard]] Abroad find_in_other_sites(const catalog::ServiceView* view) const;
-    [[nodiscard]] bool is_in(const catalog::InstanceView* instance, bool is_open) const;
-    [[nodiscard]] bool fails_open(const catalog::InstanceView* instance) const;
+    [[nodiscard]] bool is_in(const catalog::InstanceView* instance, verdict::Fallback last) const;
     [[nodiscard]] std::vector<const Service*> find_at(const host::Endpoint& endpoint) const;
 
-    catalog::Question question_;
+    verdict::Question question_;
     std::map<std::string, Service> services_;
     // The number of a service's instances that have the endpoint.
     std::map<std::pair<host::Endpoint, const Service*>, std::uint32_t> endpoints_;

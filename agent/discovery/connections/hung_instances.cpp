@@ -17,7 +17,7 @@ std::chrono::milliseconds find_failing_interval(const catalog::InstanceView& ins
 }
 
 bool fails_while_drained(const catalog::InstanceView& instance) {
-    return (instance.draining || instance.maintenance) &&
+    return instance.is_drained() &&
            std::ranges::any_of(instance.record.checks(), [](const Check& check) {
                return check.status.health == Health::critical;
            });
@@ -26,7 +26,7 @@ bool fails_while_drained(const catalog::InstanceView& instance) {
 bool has_reachable(const catalog::ServiceView& service,
                    const std::set<host::Endpoint>& unreachable) {
     return std::ranges::any_of(
-        catalog::select(service, {.where = {catalog::Scope::plain}}), [&](const auto& choice) {
+        verdict::select(service, {.where = {catalog::Scope::plain}}), [&](const auto& choice) {
             return is_in(choice.rule) && !is_among(*choice.instance, unreachable);
         });
 }

@@ -2,7 +2,9 @@
 
 #include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/connections/endpoints.hpp"
+#include "agent/discovery/verdict/fallback.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -21,10 +23,10 @@ struct InstanceEdit {
     // `service` may be null.
     LocalAnswers::View apply(const std::string& name, const LocalAnswers::View& service) && {
         if (goes.empty() && comes.empty()) return service;
-        auto here = std::make_shared<const catalog::ServiceView>(
-            catalog::ServiceView{name,
-                                 service ? service->index : CatalogIndex{},
-                                 instances_of(service.get()).changed(goes, std::move(comes))});
+        auto here = std::make_shared<catalog::ServiceView>(
+            service ? *service : catalog::ServiceView{name, {}, {}});
+        here->instances = here->instances.changed(goes, std::move(comes));
+        here->abroad = nullptr;
         if (!service || !service->abroad) return here;
         auto abroad = *service->abroad;
         abroad.here = std::move(here);
@@ -56,7 +58,7 @@ InstanceView without_new_tags(InstanceView own, const InstanceView* listed, bool
         return listed == nullptr || !catalog::has_tag(*listed, tag) || (enters && is_role(tag));
     });
     if (listed != nullptr) keep_priority(listed->record.meta(), record.service.meta);
-    own.record = PackedRecord(record);
+    own.replace(record);
     if (listed == nullptr) return own;
     own.create_index = listed->create_index;
     own.modify_index = listed->modify_index;
@@ -64,9 +66,7 @@ InstanceView without_new_tags(InstanceView own, const InstanceView* listed, bool
 }
 
 auto seen_by_clients(const InstanceView& one) {
-    return std::tuple(one.health,
-                      one.maintenance,
-                      one.draining,
+    return std::tuple(one.state(),
                       one.address(),
                       one.record.port(),
                       one.record.ports(),
@@ -76,23 +76,15 @@ auto seen_by_clients(const InstanceView& one) {
                       one.record.tags().size());
 }
 
-bool has_priority(const InstanceView& one) {
-    return catalog::may_have_settings(one) &&
-           one.record.meta().contains(std::string(catalog::priority_key));
-}
-
 bool has_stand_ins(const catalog::ServiceView* service) {
     if (service != nullptr && service->abroad && service->abroad->rule) return true;
-    return std::ranges::any_of(catalog::instances_of(service), has_priority);
+    return std::ranges::any_of(catalog::instances_of(service), &InstanceView::has_priority);
 }
 
 // An instance that is kept out for flapping is answered if no other is left.
-bool is_in_reserve(const catalog::Choice& choice, catalog::Question question) {
-    if (choice.rule != catalog::Rule::critical || choice.site != nullptr) return false;
-    question.minds_meta = false;  // Otherwise dns-none-healthy takes any instance.
-    std::vector<catalog::Choice> alone{{.instance = choice.instance}};
-    catalog::select(alone, question);
-    return is_in(alone.front().rule);
+bool is_in_reserve(const verdict::Choice& choice, const verdict::Question& question) {
+    return choice.rule == verdict::Rule::critical && choice.site == nullptr &&
+           fallback_of(*choice.instance, question) == verdict::Fallback::flapping;
 }
 
 InstanceView with_failed_check(InstanceView instance, const char* why) {
@@ -102,9 +94,9 @@ InstanceView with_failed_check(InstanceView instance, const char* why) {
     check.name = "Connections from this host";
     check.service_id = record.service.id;
     status = {Health::critical, why};
-    instance.record = PackedRecord(record, instance.record.znode());
-    instance.health = Health::critical;
-    instance.is_kept = false;
+    instance.replace(record);
+    instance.set(catalog::Reason::failed);
+    instance.set(catalog::Reason::kept, false);
     instance.since_ms = 0;
     return instance;
 }
@@ -129,7 +121,7 @@ LocalAnswers::add_own(const std::string& name, const View& service, Own& own) co
                                  ? !shown
                                  : shown && seen_by_clients(*shown) == seen_by_clients(*listed);
         at = is_same ? own.erase(at) : std::next(at);
-        if (is_same || (enters && (!may_enter || has_priority(*now)))) continue;
+        if (is_same || (enters && (!may_enter || now->has_priority()))) continue;
         if (listed != nullptr) edit.goes.push_back(listed);
         if (shown) edit.comes.push_back(*shown);
     }
@@ -140,23 +132,23 @@ LocalAnswers::View LocalAnswers::mark_unreachable(const View& service) const {
     std::vector<const InstanceView*> failing;
     Health best = Health::critical;  // of the others
     std::set<std::string_view, catalog::FoldedOrder> their_tags;
-    for (const auto& choice : catalog::select(*service, rules_.question)) {
+    for (const auto& choice : verdict::select(*service, rules_.question)) {
         const auto& instance = *choice.instance;
         const bool is_reserve = is_in_reserve(choice, rules_.question);
-        if (!is_reserve && (!is_in(choice.rule) || choice.rule == catalog::Rule::stand_by))
+        if (!is_reserve && (!is_in(choice.rule) || choice.rule == verdict::Rule::stand_by))
             continue;
         if (is_among(instance, unreachable_.endpoints)) {
             if (choice.site == nullptr) failing.push_back(&instance);
             continue;
         }
-        best = std::min(best, is_reserve ? Health::passing : instance.health);
+        best = std::min(best, is_reserve ? Health::passing : instance.health());
         for (const auto tag : instance.record.tags()) their_tags.insert(tag);
     }
     InstanceEdit edit;
     const auto has_other = [&](auto tag) { return their_tags.contains(tag); };
     for (const auto* instance : failing) {
         const bool refuses = is_among(*instance, unreachable_.refusing);
-        if (best == Health::critical || best > instance->health) continue;
+        if (best == Health::critical || best > instance->health()) continue;
         if (!refuses && !std::ranges::all_of(instance->record.tags(), has_other)) continue;
         edit.goes.push_back(instance);
         edit.comes.push_back(with_failed_check(*instance, refuses ? refuses_here : is_silent_here));

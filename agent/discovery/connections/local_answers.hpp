@@ -11,8 +11,8 @@
 //          An unreachable instance gets a critical check, unless no other is left. Silence may be this
 //          host's fault, so a silent instance also stays if no other has one of its tags.
 
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/connections/unreachable.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <functional>
 #include <map>
@@ -33,7 +33,7 @@ public:
 
     struct Rules {
         std::string node;
-        catalog::Question question = {};
+        verdict::Question question = {};
         bool follows_all = true;  // Otherwise a service that the catalog lacks may exist.
         std::function<View(const std::string& service)> find;  // in the catalog, with all sites
     };

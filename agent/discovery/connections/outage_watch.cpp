@@ -27,18 +27,19 @@ OutageWatch::OutageWatch(boost::asio::io_context& io, OutageOptions options)
       loop_(io, "core outage", {.pace = corrections_pace}, [this] { step(); }) {}
 
 void OutageWatch::start() {
-    // The saved catalog must not give a drained instance new clients.
-    if (!has_core_ && has_unpublished_drain()) since_ -= core_is_away_after;
+    // The saved catalog must not give new clients to an instance that is drained, or has lost a tag.
+    if (!has_core_ && has_unpublished_loss()) since_ -= core_is_away_after;
     loop_.start();
 }
 
-bool OutageWatch::has_unpublished_drain() const {
+bool OutageWatch::has_unpublished_loss() const {
     const auto& node = options_.registrar.node();
     for (const auto& [none, service] : options_.everything().services) {
         for (const auto& listed : service->instances.on_node(node.name)) {
             const auto own = options_.registrar.find_instance(std::string(listed.record.id()));
-            if (own && (own->drain || node.drain) && !listed.draining && !listed.maintenance)
-                return true;
+            if (!own) continue;
+            if ((own->drain || node.drain) && !listed.is_drained()) return true;
+            if (own->service.tags.size() < listed.record.tags().size()) return true;
         }
     }
     return false;
@@ -99,8 +100,9 @@ void OutageWatch::read_own() {
         std::optional<catalog::InstanceView> view;
         if (record && record->service.name == service) {
             keep_first_lines(record->checks);
-            view = {.record = PackedRecord(*record), .since_ms = options_.clocks.wall_ms()};
-            catalog::attach(*view, node);
+            view.emplace(PackedRecord(*record));
+            view->since_ms = options_.clocks.wall_ms();
+            view->attach(node);
         }
         options_.answers.set_own(service, id, std::move(view));
     }

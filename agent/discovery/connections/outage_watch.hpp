@@ -51,7 +51,7 @@ public:
 private:
     using Clock = std::chrono::steady_clock;
 
-    [[nodiscard]] bool has_unpublished_drain() const;
+    [[nodiscard]] bool has_unpublished_loss() const;
     void note_core();
     void step();
     void note_all();

@@ -41,7 +41,7 @@ struct RedirectorOptions {
     host::Prober& prober;
     Closer& closer;
     DutySettings settings;
-    catalog::Question question;
+    verdict::Question question;
 };
 
 class Redirector {

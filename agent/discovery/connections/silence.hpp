@@ -28,7 +28,7 @@ namespace agent::connections {
 
 struct SilenceRules {
     std::string node = {};            // this host
-    catalog::Question question = {};  // as dns_question()
+    verdict::Question question = {};  // as dns_question()
     bool close_dead = false;
     // A lost host has left the answers by then, so this host does not report it too.
     std::chrono::milliseconds problem_after{15'000};

@@ -5,6 +5,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/named_ports.hpp"
 #include "agent/discovery/connections/endpoints.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 
 #include <algorithm>
 #include <map>
@@ -36,25 +37,25 @@ PortTargets take_best_for_all(std::vector<RankedTarget> usable) {
     return {std::move(of_containers), std::move(of_host)};
 }
 
-std::vector<catalog::Choice> select_tagged(const catalog::ServiceView& service,
-                                           catalog::Question question,
+std::vector<verdict::Choice> select_tagged(const catalog::ServiceView& service,
+                                           verdict::Question question,
                                            const std::string& tag) {
     if (!tag.empty()) question.tags = {tag};
-    return catalog::select(service, question);
+    return verdict::select(service, question);
 }
 
 // Returns nothing if no connection may go to the instance.
-std::optional<RankedTarget> rank_target(const catalog::Choice& choice,
+std::optional<RankedTarget> rank_target(const verdict::Choice& choice,
                                         const catalog::OfferedPort& at,
                                         const TargetRules& rules) {
-    if (!catalog::is_in(choice.rule) || choice.rule == catalog::Rule::stand_by) return std::nullopt;
+    if (!verdict::is_in(choice.rule) || choice.rule == verdict::Rule::stand_by) return std::nullopt;
     const auto& instance = *choice.instance;
     boost::system::error_code other;
     const auto ipv4 = boost::asio::ip::make_address_v4(at.addresses(instance)[0], other);
     if (other || rules.range.contains(ipv4.to_uint())) return std::nullopt;
     // Of another site's instance, only its own addresses have been checked.
     if (choice.site != nullptr && !at.address.empty()) return std::nullopt;
-    const auto weight = catalog::weight_of(instance);
+    const auto weight = verdict::weight_of(instance);
     const auto& unreachable = rules.unreachable.endpoints;
     const bool is_unreachable = unreachable.contains({ipv4, at.port}) ||
                                 unreachable.contains({ipv4, instance.record.port()});
@@ -62,22 +63,22 @@ std::optional<RankedTarget> rank_target(const catalog::Choice& choice,
                         {is_unreachable, choice.priority, weight == 0}};
 }
 
-std::optional<RankedTarget> rank_target(const catalog::Choice& choice, const TargetRules& rules) {
+std::optional<RankedTarget> rank_target(const verdict::Choice& choice, const TargetRules& rules) {
     return rank_target(choice, {{}, choice.instance->record.port()}, rules);
 }
 
-std::string explain_unused(const catalog::Choice& choice, bool is_usable) {
-    if (choice.rule == catalog::Rule::stand_by)
+std::string explain_unused(const verdict::Choice& choice, bool is_usable) {
+    if (choice.rule == verdict::Rule::stand_by)
         return "it is on stand-by: a lower dns-priority comes first";
-    if (!catalog::is_in(choice.rule))
-        return std::string(format(choice.rule)) + ": " + catalog::explain(choice);
+    if (!verdict::is_in(choice.rule))
+        return std::string(format(choice.rule)) + ": " + verdict::explain(choice);
     if (!is_usable) return "it has no IPv4 address outside connections.range";
-    return catalog::weight_of(*choice.instance) == 0 ? "its weight is 0"
+    return verdict::weight_of(*choice.instance) == 0 ? "its weight is 0"
                                                      : "this host's zone comes first";
 }
 
 bool is_stopping(const catalog::InstanceView& instance) {
-    return instance.draining ||
+    return instance.state() == catalog::State::draining ||
            std::ranges::any_of(instance.record.checks(), is_of_closed_port, &Check::definition);
 }
 
@@ -114,7 +115,7 @@ std::vector<Destination> explain_targets(const catalog::ServiceView& service,
                                          const TargetRules& rules,
                                          const std::string& tag) {
     auto choices = select_tagged(service, rules.question, tag);
-    std::erase_if(choices, [](const auto& one) { return one.rule == catalog::Rule::other_tag; });
+    std::erase_if(choices, [](const auto& one) { return one.rule == verdict::Rule::other_tag; });
     std::vector<RankedTarget> usable;
     for (const auto& choice : choices)
         if (const auto target = rank_target(choice, rules)) usable.push_back(*target);
@@ -156,7 +157,7 @@ UnwantedPeers TagHolders::take_former(const catalog::ServiceView& service,
     std::set<host::Endpoint> tagged;
     std::set<host::Endpoint> untagged;
     std::set<host::Endpoint> stopping;  // and untagged
-    for (const auto& offered : catalog::find_offered(service, {catalog::Scope::plain})) {
+    for (const auto& offered : verdict::find_offered(service, {catalog::Scope::plain})) {
         for (const auto& instance : *offered.instances) {
             auto& kind = catalog::has_tag(instance, tag) ? tagged
                          : is_stopping(instance)         ? stopping

@@ -8,10 +8,10 @@
 //          without an IPv4 address, nor from a container one on loopback. Unreachable instances are
 //          left out unless no other is left. A named port leads only to the instances that have it.
 
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/connections/close_request.hpp"
 #include "agent/discovery/connections/slots.hpp"
 #include "agent/discovery/connections/unreachable.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <cstddef>
 #include <optional>
@@ -22,7 +22,7 @@
 namespace agent::connections {
 
 struct TargetRules {
-    catalog::Question question;
+    verdict::Question question;
     net::Ipv4Range range;  // an instance in it is left out: the kernel redirects only once
     Unreachable unreachable = {};
 };

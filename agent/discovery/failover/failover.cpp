@@ -24,7 +24,7 @@ std::size_t count_healthy(const catalog::ServiceView& service, std::size_t max) 
     std::size_t healthy = 0;
     for (const auto& instance : service.instances) {
         if (healthy == max) break;
-        if (is_serving(instance)) ++healthy;
+        if (instance.is_healthy()) ++healthy;
     }
     return healthy;
 }

@@ -206,7 +206,7 @@ struct Gate::State {
                 if (instance.record.node() != host) continue;
                 const std::pair key{service->name, std::string(instance.record.id())};
                 if (permit.is_whole_host || serving.contains(key))
-                    serving[key] = serves(instance) && !is_down(host, key.second);
+                    serving[key] = instance.counts_as_capacity() && !is_down(host, key.second);
             }
         }
         permit.instances.clear();

@@ -13,7 +13,7 @@ bool has_come_back(const catalog::ServiceView* service,
     if (service == nullptr) return false;
     return std::ranges::any_of(service->instances, [&](const catalog::InstanceView& one) {
         const std::chrono::milliseconds age(now_ms - one.since_ms);
-        return serves(one) && std::chrono::abs(age) >= restart_proves_in &&
+        return one.counts_as_capacity() && std::chrono::abs(age) >= restart_proves_in &&
                instance_name(one.record.id(), one.record.node()) == instance;
     });
 }

@@ -142,8 +142,8 @@ private:
         const auto view = situation_.find_service(service.name);
         for (const auto& instance : catalog::instances_of(view.get())) {
             const Place place{instance.record.node(), instance.record.id()};
-            if (out.contains(place) && serves(instance)) serving.insert(place);
-            if (!is_other(place) || !serves(instance) || out.contains(place) ||
+            if (out.contains(place) && instance.counts_as_capacity()) serving.insert(place);
+            if (!is_other(place) || !instance.counts_as_capacity() || out.contains(place) ||
                 out.contains({place.first, ""}) || whole_hosts_.contains(place.first))
                 continue;
             const auto age_ms = std::abs(situation_.now_ms - instance.since_ms);
@@ -228,11 +228,11 @@ private:
         const auto out = list_reserved(service);
         const auto stays = [&](const auto& instance) {
             const Place place{instance.record.node(), instance.record.id()};
-            return !is_wanted(instance) && serves(instance) && !out.contains(place) &&
+            return !is_wanted(instance) && instance.counts_as_capacity() && !out.contains(place) &&
                    !whole_hosts_.contains(place.first);
         };
         for (const auto& instance : instances) {
-            if (!is_wanted(instance) || !serves(instance)) continue;
+            if (!is_wanted(instance) || !instance.counts_as_capacity()) continue;
             for (const auto& [check, status] : instance.record.checks()) {
                 const std::string tag(check.tag);
                 const auto keeps_it = [&](const auto& other) {
@@ -254,11 +254,6 @@ private:
 };
 
 }  // namespace
-
-bool serves(const catalog::InstanceView& instance) {
-    return instance.health != Health::critical && instance.hold == catalog::Hold::none &&
-           !instance.maintenance && !instance.draining;
-}
 
 std::size_t count_needed(std::size_t expected) {
     return std::max<std::size_t>(1, (expected + 1) / 2);

@@ -51,7 +51,6 @@ struct Situation {
 // After this time, a single host that cannot reach instances holds up only drains.
 inline constexpr std::chrono::hours lone_client_blocks{1};
 
-bool serves(const catalog::InstanceView& instance);
 // How many instances of a service with several must go on serving.
 std::size_t count_needed(std::size_t expected);
 

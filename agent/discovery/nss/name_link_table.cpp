@@ -131,15 +131,19 @@ void NameLinkTable::failed(const std::string& name, Seconds now) {
 
 LinkAddresses NameLinkTable::answer_of(const Service& service) const {
     if (service.virtual_address) return {{net::format_ipv4(*service.virtual_address), 1}};
-    std::vector<catalog::Choice> choices;
-    for (const auto& view : service.views) catalog::add_choices(*view, rules_.question, choices);
-    catalog::select(choices, rules_.question);
+    std::vector<verdict::Choice> choices;
+    std::size_t vacant = 0;
+    for (const auto& view : service.views) {
+        verdict::add_choices(*view, rules_.question, choices);
+        vacant += verdict::count_vacant(*view, rules_.question.zone, {});
+    }
+    verdict::select(choices, rules_.question, vacant);
     LinkAddresses addresses;
     for (const auto& choice : choices) {
-        if (!catalog::is_first(choice.rule)) continue;
+        if (!verdict::is_first(choice.rule)) continue;
         for (const auto& text : catalog::lan_addresses(*choice.instance)) {
             const auto address = answered_address(text);
-            if (!address.empty()) addresses[address] += catalog::weight_of(*choice.instance);
+            if (!address.empty()) addresses[address] += verdict::weight_of(*choice.instance);
             // DNS may answer with the node's address instead: see dns/names/alias_loops.hpp.
             else if (fold_case(text).find(rules_.domain) != std::string::npos)
                 return {};

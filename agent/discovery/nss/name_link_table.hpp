@@ -14,7 +14,7 @@
 //     web.service.roster.internal -> 5309 10.0.0.112 10.0.0.112 10.0.0.113
 
 #include "agent/base/net/ipv4_range.hpp"
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "coord/base/deadlines.hpp"
 
 #include <chrono>
@@ -31,7 +31,7 @@
 namespace agent::nss {
 
 struct NameLinkRules {
-    catalog::Question question;  // as dns_question()
+    verdict::Question question;  // as dns_question()
     std::string domain;          // "roster.internal"
     std::size_t links_max = 100'000;
     std::uint32_t seed = 0;

@@ -21,7 +21,7 @@ find_exported(const catalog::ServiceView* service, std::string_view node, std::s
     if (const auto found = instances.with_id(node, id); !found.empty()) return &found.front();
     const auto key_at = [&](std::size_t place) {
         const auto& one = instances[place];
-        return std::tuple(one.hold != catalog::Hold::none, one.record.node(), one.record.id());
+        return std::tuple(one.is_held(), one.record.node(), one.record.id());
     };
     const std::tuple held(true, node, id);
     std::size_t first = 0;

@@ -108,7 +108,7 @@ void OpenLink::begin(std::int64_t confirmed) {
         const auto* const part = whole && whole->abroad ? whole->abroad->find(site_) : nullptr;
         return part != nullptr && std::ranges::any_of(part->instances.with_id(stored.record.node(),
                                                                               stored.record.id()),
-                                                      catalog::is_serving);
+                                                      &catalog::InstanceView::is_healthy);
     };
     for (const auto& node : known.nodes)
         each_address_of_agent(node->record,

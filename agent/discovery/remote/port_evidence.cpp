@@ -21,7 +21,7 @@ constexpr std::size_t untested_named_max = 20;
 std::vector<SitePort> list_ports(const std::string& service, const catalog::Instances& instances) {
     std::vector<SitePort> ports;
     for (const auto& one : instances) {
-        if (!is_serving(one) || one.record.port() == 0 || !net::is_ip_address(one.address()))
+        if (!one.is_healthy() || one.record.port() == 0 || !net::is_ip_address(one.address()))
             continue;
         ports.push_back(
             {service, {std::string(one.address()), one.record.port()}, one.record.external()});

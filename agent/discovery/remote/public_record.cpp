@@ -82,8 +82,8 @@ PublicRecord make_public(const catalog::InstanceView& instance, const std::strin
 }
 
 catalog::InstanceView to_view(const PublicRecord& record) {
-    catalog::InstanceView view{.record = PackedRecord(record.instance)};
-    attach(view, std::make_shared<const catalog::NodeView>(catalog::NodeView{record.node}));
+    catalog::InstanceView view(PackedRecord(record.instance));
+    view.attach(std::make_shared<const catalog::NodeView>(catalog::NodeView{record.node}));
     return view;
 }
 

@@ -149,7 +149,7 @@ Parsed<Receiver::Admitted> Receiver::admit(const Copy& copy) {
         return {std::nullopt, "its address is neither an IP address nor a hostname"};
     auto content = catalog::encode_remote(record.instance, record.node);
     if (content.size() > content_bytes_max) return {std::nullopt, "it is too large"};
-    return {Admitted{std::move(content), digest_of(view), is_serving(view), place_of(view)}, {}};
+    return {Admitted{std::move(content), digest_of(view), view.is_healthy(), place_of(view)}, {}};
 }
 
 // ---- frames
@@ -254,7 +254,7 @@ void Receiver::hold_missing(std::set<std::string>& missing,
     if (!options_.guard.doubts(lacking.size(), all)) return;
     for (const auto& [key, instance] : lacking) {
         const auto service = service_in(key);
-        if (!is_serving(*instance) || instance->record.port() == 0 ||
+        if (!instance->is_healthy() || instance->record.port() == 0 ||
             !options_.is_answered(service, *instance) || check_addresses(*instance).failed() ||
             sent_places_.contains(service + " " + net::format(place_of(*instance))))
             continue;

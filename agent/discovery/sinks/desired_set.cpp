@@ -37,19 +37,18 @@ bool is_carried(const DesiredInstance& instance) {
            instance.id.size() + instance.node.size() <= carried_name_bytes_max;
 }
 
-bool is_backup(catalog::Rule rule) {
-    return rule == catalog::Rule::other_zone || rule == catalog::Rule::stand_by;
+bool is_backup(verdict::Rule rule) {
+    return rule == verdict::Rule::other_zone || rule == verdict::Rule::stand_by;
 }
 
-bool is_leaving(catalog::Rule rule) {
-    return rule == catalog::Rule::draining || rule == catalog::Rule::site_drained;
+bool is_leaving(verdict::Rule rule) {
+    return rule == verdict::Rule::draining || rule == verdict::Rule::site_drained;
 }
 
-DesiredInstance desired_instance(const catalog::Choice& choice) {
+DesiredInstance desired_instance(const verdict::Choice& choice) {
     const auto& instance = *choice.instance;
     const auto& record = instance.record;
-    const auto weights = record.weights();
-    const auto weight = instance.health == Health::warning ? weights.warning : weights.passing;
+    const auto weight = verdict::weight_of(instance);
     const auto tags = record.tags();
     return {.id = std::string(record.id()),
             .node = choice.site == nullptr
@@ -61,7 +60,7 @@ DesiredInstance desired_instance(const catalog::Choice& choice) {
             .zone = std::string(instance.zone()),
             .tags = {tags.begin(), tags.end()},
             .meta = record.meta(),
-            .backup = is_backup(choice.rule) || choice.rule == catalog::Rule::next_site,
+            .backup = is_backup(choice.rule) || choice.rule == verdict::Rule::next_site,
             .draining = is_leaving(choice.rule) || weight == 0};
 }
 
@@ -157,31 +156,30 @@ bool follows(const std::vector<std::string>& services, std::string_view service)
 }
 
 bool awaits_release(const catalog::InstanceView& instance) {
-    if (instance.draining || instance.maintenance) return true;
-    return instance.health == Health::critical &&
-           std::ranges::any_of(instance.record.checks(), is_unit_stopping);
+    if (instance.is_drained()) return true;
+    return instance.is_failing() && std::ranges::any_of(instance.record.checks(), is_unit_stopping);
 }
 
 DesiredService desire(const catalog::ServiceView& service,
                       const config::SinkConfig& sink,
                       const catalog::Where& where) {
-    const catalog::Question question{.worst = sink.only_passing ? Health::passing : Health::warning,
+    const verdict::Question question{.worst = sink.only_passing ? Health::passing : Health::warning,
                                      .tags = sink.tags,
                                      .minds_meta = true,
                                      .zone = sink.zone,
                                      .where = where};
     DesiredService desired{.name = service.name, .instances = {}, .is_registered = true};
     desired.instances.reserve(service.instances.size());
-    const auto choices = catalog::select(service, question);
+    const auto choices = verdict::select(service, question);
     // HAProxy has only one level of backups.
-    const bool takes_next_site = std::ranges::none_of(choices, is_backup, &catalog::Choice::rule);
+    const bool takes_next_site = std::ranges::none_of(choices, is_backup, &verdict::Choice::rule);
     for (const auto& choice : choices) {
         const auto& instance = *choice.instance;
         if (choice.site == nullptr && awaits_release(instance))
             desired.drained.push_back(
                 {std::string(instance.record.id()), std::string(instance.record.node())});
-        const bool is_next = takes_next_site && choice.rule == catalog::Rule::next_site;
-        if (!catalog::is_in(choice.rule) && !is_leaving(choice.rule) && !is_next) continue;
+        const bool is_next = takes_next_site && choice.rule == verdict::Rule::next_site;
+        if (!verdict::is_in(choice.rule) && !is_leaving(choice.rule) && !is_next) continue;
         auto wanted = desired_instance(choice);
         if (!wanted.draining && !is_next && !wanted.address.empty())
             desired.addresses.push_back(wanted.address);
@@ -197,16 +195,16 @@ DesiredService desire(const catalog::ServiceView& service,
 
 bool concerns_sinks(const catalog::Instances::Change& change) {
     if (change.before == nullptr || change.after == nullptr) return true;
-    const auto state_of = [](const catalog::InstanceView& one) {
-        return std::tuple(
-            one.health, one.maintenance, one.draining, one.is_kept, one.address(), one.zone());
+    const auto place_of = [](const catalog::InstanceView& one) {
+        return std::tuple(one.address(), one.zone());
     };
     const auto definition_of = [](const PackedRecord& one) {
         return std::tuple(one.port(), one.weights(), one.tags(), one.meta());
     };
     const auto& was = change.before->record;
     const auto& is = change.after->record;
-    return state_of(*change.before) != state_of(*change.after) ||
+    return !change.before->has_same_reasons(*change.after) ||
+           place_of(*change.before) != place_of(*change.after) ||
            (!was.is_same(is) && (definition_of(was) != definition_of(is) ||
                                  awaits_release(*change.before) != awaits_release(*change.after)));
 }

@@ -10,8 +10,8 @@
 //          that would stand in next is a backup, unless there are others.
 
 #include "agent/base/config/settings/sinks.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <boost/json/object.hpp>
 

@@ -174,6 +174,7 @@ bool Follower::note(const std::string& name,
             has_revoked = true;
     }
     if (has_revoked) report();
+    if (before && view && before->vacancies != view->vacancies) return true;
     const auto is_here_alone = [this](const auto& whole) {
         const auto seen = where_ ? narrow(whole, where_->scope) : nullptr;
         return seen && !seen->abroad;
@@ -210,7 +211,7 @@ Follower::find_spellings(std::string_view name) const {
     if (!where_) return found;
     for (const auto& whole : catalog::spellings(views_, name)) {
         auto view = narrow(whole, where_->scope);
-        if (view && !catalog::find_offered(*view, *where_).empty())
+        if (view && !verdict::find_offered(*view, *where_).empty())
             found.push_back(std::move(view));
     }
     return found;
@@ -388,13 +389,11 @@ bool Follower::misses_all(const DesiredService& service) const {
     if (!has_this_site()) return false;
     const bool takes_addresses = config_.kind != "haproxy" && !service.addresses.empty();
     if (!service.instances.empty() || takes_addresses || !service.drained.empty()) return false;
-    const auto is_serving = [](const auto& instance) {
-        return instance.health != Health::critical;
-    };
     const auto spellings = catalog::spellings(views_, service.name);
     return std::any_of(spellings.begin(), spellings.end(), [&](const auto& view) {
         const bool is_barred = view->abroad && view->abroad->home.is_barred;
-        return !is_barred && std::ranges::any_of(view->instances, is_serving);
+        return !is_barred &&
+               std::ranges::any_of(view->instances, &catalog::InstanceView::is_healthy);
     });
 }
 

@@ -150,7 +150,7 @@ void ExternalSource::hold_missing() {
         taken.emplace(place_of(instance).host, instance.service.port);
     for (auto& [path, instance] : missing) {
         const auto port = instance.record.port();
-        if (!is_serving(instance) || port == 0 ||
+        if (!instance.is_healthy() || port == 0 ||
             taken.contains({std::string(instance.address()), port}))
             continue;
         const auto& held =
@@ -261,7 +261,7 @@ bool ExternalSource::is_own(const catalog::InstanceView& instance) const {
 void ExternalSource::note(const catalog::InstanceView& instance) {
     const auto& record = instance.record;
     if (!is_own(instance)) {
-        if (!held_.empty() && instance.hold == catalog::Hold::none)
+        if (!held_.empty() && !instance.is_held())
             guard_.release_replaced(std::string(record.service()),
                                     {},
                                     {std::string(instance.address()), record.port()});

@@ -5,7 +5,8 @@
 #include "agent/base/model/service.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/url.hpp"
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -162,11 +163,11 @@ void look_at(const CheckDefinition& failed, std::uint16_t port, Sighting& saw) {
 Complaint read_complaint(const Check& failed) {
     using enum Complaint::Code;
     const auto& check = failed.definition;
-    const auto output = catalog::quote_output(failed);
+    const auto output = verdict::quote_output(failed);
     auto code = other;
     if (check.id == std::string(reach_check_prefix) + check.service_id)
         code = output.starts_with(no_listener_output) ? no_listener : unreachable;
-    return {catalog::describe(failed), code, std::string(output)};
+    return {verdict::describe(failed), code, std::string(output)};
 }
 
 Cause diagnose(const IllCase& ill) {

@@ -27,8 +27,7 @@ Complaint complaint_of(const std::vector<Check>& checks) {
 }
 
 bool may_be_ill(const InstanceView* instance) {
-    return instance != nullptr && instance->health == Health::critical && !instance->draining &&
-           !instance->maintenance && instance->hold == catalog::Hold::none &&
+    return instance != nullptr && instance->is_failing() && !instance->is_held() &&
            instance->node != nullptr;
 }
 
@@ -99,7 +98,7 @@ void IllList::publish(const catalog::Publication& publication) {
 void IllList::look_at(const catalog::Change<catalog::ServiceView>& service) {
     for (const auto& change : catalog::changed_instances(service)) {
         const auto& instance = change.either();
-        if (change.after == nullptr || instance.hold != catalog::Hold::none) remember(instance);
+        if (change.after == nullptr || instance.is_held()) remember(instance);
         if (!may_be_ill(change.before) && !may_be_ill(change.after)) continue;
         const auto id = instance.record.id();
         const auto host = instance.record.node();

@@ -2,7 +2,8 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/net/endpoint.hpp"
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <algorithm>
 #include <set>
@@ -56,19 +57,20 @@ std::vector<Check> lasting_checks(const InstanceView& instance) {
 }
 
 Health journal_health(const InstanceView& instance) {
-    if (instance.record.health() != Health::critical) return instance.health;
+    if (instance.record.health() != Health::critical) return instance.health();
     const auto checks = instance.record.checks();
-    if (std::none_of(checks.begin(), checks.end(), is_port_just_closed)) return instance.health;
+    if (std::none_of(checks.begin(), checks.end(), is_port_just_closed)) return instance.health();
     return std::max(lasting_health(checks), lasting_health(node_checks(instance)));
 }
 
 std::string why_health(const InstanceView& before, const InstanceView& after) {
     const auto had = lasting_checks(before);
     const auto has = lasting_checks(after);
-    const auto* own = culprit(had, has, after.health);
-    const auto* of_node = culprit(node_checks(before), node_checks(after), after.health);
-    if (own == nullptr || (of_node != nullptr && own->status.health != after.health)) own = of_node;
-    if (own != nullptr) return catalog::describe(*own);
+    const auto* own = culprit(had, has, after.health());
+    const auto* of_node = culprit(node_checks(before), node_checks(after), after.health());
+    if (own == nullptr || (of_node != nullptr && own->status.health != after.health()))
+        own = of_node;
+    if (own != nullptr) return verdict::describe(*own);
     if (had.size() > has.size() && is_flap_check(had.back())) return "it is no longer kept out";
     if (had.size() > has.size())
         return is_of_closed_port(had.back().definition) ? "it listens again"
@@ -78,16 +80,13 @@ std::string why_health(const InstanceView& before, const InstanceView& after) {
 
 // "passing", "draining", …
 std::string_view state_of(const InstanceView& instance) {
-    if (instance.maintenance) return "maintenance";
-    return instance.draining ? "draining" : format(journal_health(instance));
+    if (instance.is_drained()) return format(verdict::by_state(instance).rule);
+    return format(journal_health(instance));
 }
 
 std::string why_state(const InstanceView& before, const InstanceView& after) {
-    if (after.maintenance)
-        return catalog::explain({.instance = &after, .rule = catalog::Rule::maintenance});
-    if (after.draining)
-        return catalog::explain({.instance = &after, .rule = catalog::Rule::draining});
-    return before.maintenance || before.draining ? "" : why_health(before, after);
+    if (after.is_drained()) return explain(verdict::by_state(after));
+    return before.is_drained() ? "" : why_health(before, after);
 }
 
 std::string ended_session(std::string_view host) {
@@ -277,19 +276,19 @@ struct Changes::Step {
         }
     }
     void note_new(const ServiceView& service, const InstanceView& instance) {
-        const bool is_held = instance.hold != Hold::none;
+        const bool is_held = instance.is_held();
         auto entry = about(service, instance, is_held ? held : registered);
         entry.time_ms = is_held ? now_ms : instance.since_ms;
         entry.index = is_held ? removed_at(number(service.index)) : number(instance.modify_index);
         entry.origin = number(instance.create_index);
         entry.to = state_of(instance);
-        entry.why = is_held ? catalog::explain({.instance = &instance, .rule = catalog::Rule::held})
+        entry.why = is_held ? explain(verdict::by_state(instance))
                             : why_registered(instance) + name_release(entry, instance);
         entry.at = place_of(instance);
         add(std::move(entry));
     }
     void note_gone(const ServiceView& service, const InstanceView& instance) {
-        const bool was_held = instance.hold != Hold::none;
+        const bool was_held = instance.is_held();
         auto entry = about(service, instance, was_held ? no_longer_held : gone);
         entry.time_ms = now_ms;
         entry.index = removed_at(number(service.index));

@@ -35,8 +35,7 @@ std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
     if (const auto* permit =
             planned.find_instance(record.node(), record.service(), record.id(), now_ms))
         return excuse_of(*permit);
-    const bool is_drained = instance.draining || instance.maintenance;
-    if (is_drained) return std::nullopt;
+    if (instance.is_drained()) return std::nullopt;
     const auto checks = record.checks();
     const auto changing = std::ranges::find_if(checks, [](const Check& check) {
         return is_unit_in_transition(check.definition, check.status);
@@ -49,7 +48,7 @@ std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
                           ? "its container is stopping or starting"
                           : "systemd is stopping or starting its unit",
                       transition_ends_ms};
-    const auto until_ms = instance.is_starting ? end_of_start(instance) : 0;
+    const auto until_ms = instance.is_starting() ? end_of_start(instance) : 0;
     const std::chrono::milliseconds start_lasts(until_ms - instance.since_ms);
     if (!is_in_grace_period(now_ms, instance.since_ms, start_lasts)) return std::nullopt;
     return Excuse{"it is starting: its checks have not passed yet", until_ms};

@@ -29,9 +29,7 @@ bool explain_service(const std::vector<Line*>& flapping,
     auto count = named.size();
     for (const auto& instance : catalog::instances_of(service)) {
         if (named.contains({instance.record.node(), instance.record.id()})) continue;
-        const bool is_off = instance.draining || instance.maintenance;
-        if (!is_off && (instance.health != Health::passing || instance.hold != catalog::Hold::none))
-            return false;
+        if (!instance.is_drained() && instance.state() != catalog::State::passing) return false;
         ++count;
     }
     return count >= expected;

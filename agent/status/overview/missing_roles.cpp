@@ -5,9 +5,9 @@
 #include "agent/base/model/shell_word.hpp"
 #include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/gate/permit.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/overview/excuse.hpp"
 #include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/overview.hpp"
@@ -26,7 +26,7 @@ namespace {
 // `all_sites` may be null.
 bool is_role_served(const catalog::ServiceView& home,
                     const catalog::ServiceView* all_sites,
-                    const catalog::Question& question) {
+                    const verdict::Question& question) {
     const auto serves_here = [&](const auto& one) { return is_in(judge(one, question)); };
     const auto* const abroad = all_sites == nullptr ? nullptr : all_sites->abroad.get();
     const bool is_barred = abroad != nullptr && abroad->home.is_barred;
@@ -38,7 +38,7 @@ bool is_role_served(const catalog::ServiceView& home,
     };
     if (is_barred && std::ranges::none_of(abroad->parts, can_serve)) return true;
     return std::ranges::any_of(select(*all_sites, question), [](const auto& choice) {
-        return is_in(choice.rule) && choice.instance->health != Health::critical;
+        return is_in(choice.rule) && choice.instance->is_healthy();
     });
 }
 
@@ -57,7 +57,7 @@ std::optional<MissingRole> examine_role(const catalog::ServiceView& home,
     for (const auto& instance : home.instances) {
         if (catalog::has_tag(instance, tag)) {
             role.has_holder = true;
-            role.is_drained = role.is_drained || instance.draining || instance.maintenance;
+            role.is_drained = role.is_drained || instance.is_drained();
         }
         for (const auto& [check, status] : instance.record.checks()) {
             if (!catalog::is_same_name(check.tag, tag)) continue;
@@ -80,13 +80,14 @@ std::optional<MissingRole> examine_role(const catalog::ServiceView& home,
 
 void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
                          const catalog::ServiceView* home,
-                         const catalog::Question& question,
+                         const verdict::Question& question,
                          std::int64_t now_ms) {
     const auto& name = change.either().name;
     for (const auto& [before, after] : catalog::changed_instances(change)) {
-        if (after == nullptr || !may_have_tag_result(after->record.octets())) continue;
+        if (after == nullptr) continue;
         for (const auto& [check, status] : after->record.checks())
-            if (is_role(check.tag)) roles_[name].tags.insert(fold_case(check.tag));
+            if (!status.output.empty() && is_role(check.tag))
+                roles_[name].tags.insert(fold_case(check.tag));
     }
     const auto found = roles_.find(name);
     if (found == roles_.end()) return;

@@ -8,9 +8,9 @@
 //          A role is not missing if the service's name finds it in another site.
 
 #include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/gate/permit.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
 
@@ -38,7 +38,7 @@ public:
     // `home`: all spellings of the service in this site, after the change. Null: it has no instance.
     void apply(const catalog::Change<catalog::ServiceView>& change,
                const catalog::ServiceView* home,
-               const catalog::Question& question,
+               const verdict::Question& question,
                std::int64_t now_ms);
 
     [[nodiscard]] const Missing& all() const { return missing_; }

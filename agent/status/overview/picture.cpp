@@ -5,6 +5,7 @@
 #include "agent/discovery/checks/role_watch.hpp"
 #include "agent/discovery/failover/exclusive.hpp"
 #include "agent/discovery/gate/waiters.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/flapping_lines.hpp"
 #include "agent/status/overview/grace_period.hpp"
@@ -430,7 +431,7 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
             line.next = "roster undrain --node " + shell_word(name);
             to.on_purpose.push_back(std::move(line));
         } else if (const auto* check = find_worst(record.checks)) {
-            line.why = catalog::describe(*check);
+            line.why = verdict::describe(*check);
             line.since_ms = host->modified_ms;
             line.next = "roster members";
             to.wrong.push_back(std::move(line));

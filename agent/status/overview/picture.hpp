@@ -46,7 +46,7 @@ public:
 
     // `question`: decides whether an instance serves, as for DNS.
     // `clock_ms`: the core's time. `has_dns_name`: whether DNS can answer for a service.
-    explicit Picture(catalog::Question question,
+    explicit Picture(verdict::Question question,
                      std::function<std::int64_t()> clock_ms = {},
                      std::function<bool(std::string_view)> has_dns_name = {})
         : question_(std::move(question)),
@@ -137,7 +137,7 @@ private:
     void add_advice(Overview& to) const;
     void add_findings(const Reader& reader, Overview& to) const;
 
-    catalog::Question question_;
+    verdict::Question question_;
     std::function<std::int64_t()> clock_ms_;
     std::function<bool(std::string_view)> has_dns_name_;
     std::int64_t now_ms_ = 0;

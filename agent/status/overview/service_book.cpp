@@ -111,7 +111,7 @@ void note_age(Expectation& record, Instances::Range instances, std::int64_t now_
             if (registered_ms > 0) record.since_ms = std::min(record.since_ms, registered_ms);
         }
     }
-    const auto lives = [](const auto& one) { return one.health != Health::critical; };
+    const auto lives = [](const auto& one) { return one.is_healthy(); };
     if (record.since_ms > now_ms && std::any_of(instances.begin(), instances.end(), lives))
         record.since_ms = now_ms;  // The clock may have stepped back.
     record.is_established =
@@ -162,7 +162,7 @@ void note_joint_loss(Expectation& record, const ServiceEnd& end) {
 
 bool is_living(const catalog::ServiceView* service) {
     return service != nullptr && !service->instances.empty() &&
-           service->instances.front().hold == catalog::Hold::none;
+           !service->instances.front().is_held();
 }
 
 bool needs_review(const catalog::Change<catalog::ServiceView>& service) {

@@ -19,7 +19,7 @@ bool is_failure_of(const expectations::Failure& failure,
 
 // Registered instances stand before those that the guard holds.
 bool has_several(const catalog::ServiceView& service) {
-    return service.instances.size() > 1 && service.instances[1].hold == catalog::Hold::none;
+    return service.instances.size() > 1 && !service.instances[1].is_held();
 }
 
 }  // namespace
@@ -116,7 +116,7 @@ const ServiceEnd* ServiceSightings::find_shrinking(const std::string& service) c
 // Of instances that went together, one that was lost decides.
 void ServiceSightings::explain(ServiceEnd& end) const {
     for (const auto& instance : end.last->instances) {
-        if (instance.hold != catalog::Hold::none || !end.loss.empty()) return;
+        if (instance.is_held() || !end.loss.empty()) return;
         end.host = instance.record.external() ? std::string_view() : instance.record.node();
         end.loss = find_loss(instance, end.at_ms);
     }

@@ -1,6 +1,8 @@
 #include "agent/status/overview/service_sum.hpp"
 
 #include "agent/discovery/catalog/floor.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 #include "agent/status/overview/excuse.hpp"
 
 #include <algorithm>
@@ -11,61 +13,41 @@
 namespace agent::overview {
 namespace {
 
-using catalog::Choice;
-using catalog::Hold;
 using catalog::InstanceView;
-using catalog::Rule;
-
-bool is_well(const InstanceView& instance) {
-    return instance.health == Health::passing && !instance.maintenance && !instance.draining &&
-           instance.hold == Hold::none;
-}
-
-bool is_off(const InstanceView& instance) { return instance.maintenance || instance.draining; }
+using verdict::Choice;
 
 constexpr int off_rank = 1;
 
 // Ranks how bad this is for the service: off on purpose, a warning, held after a loss, failed.
 int rank(const InstanceView& instance) {
-    if (is_off(instance)) return off_rank;
-    if (instance.hold != Hold::none) return 3;
-    if (instance.health == Health::warning) return 2;
-    return instance.health == Health::critical ? 4 : 0;
-}
-
-Rule rule_of(const InstanceView& instance) {
-    if (instance.maintenance) return Rule::maintenance;
-    if (instance.draining) return Rule::draining;
-    if (instance.hold != Hold::none) return Rule::held;
-    return instance.health == Health::critical ? Rule::critical : Rule::warning;
+    if (instance.is_drained()) return off_rank;
+    if (instance.is_held()) return 3;
+    if (instance.health() == Health::warning) return 2;
+    return !instance.is_healthy() ? 4 : 0;
 }
 
 Worst describe(const InstanceView& instance) {
-    const Choice choice{.instance = &instance, .rule = rule_of(instance)};
+    const auto choice = verdict::by_state(instance);
     const auto drain = instance.record.drain().value_or(Drain());
-    const bool has_author = !drain.by.empty() && drain.now == instance.maintenance;
+    const bool has_author =
+        !drain.by.empty() && drain.now == (instance.state() == catalog::State::maintenance);
     return {.instance = std::string(instance.record.id()),
             .host = std::string(instance.record.node()),
             .why = has_author ? explain_with_author(drain) : explain(choice),
             .since_ms = instance.since_ms,
             .until_ms = end_of(choice),
-            .is_of_host = is_off(instance) && !instance.record.drain()};
+            .is_of_host = instance.is_drained() && !instance.record.drain()};
 }
 
-// Instances that are well always serve, and critical ones never do, even if dns-none-healthy keeps
-// them in the answers. The metadata is expensive to read, and decides only if nothing else serves.
+// Critical instances never serve, even if a fallback keeps them in the answers.
 std::size_t
-count_serving(std::vector<Choice>& unwell, std::size_t well, const catalog::Question& question) {
-    const auto count = [&] {
-        select(unwell, question);
-        const auto serves = [](const auto& each) {
-            return is_in(each.rule) && each.instance->health != Health::critical;
-        };
-        return well + static_cast<std::size_t>(std::ranges::count_if(unwell, serves));
+count_serving(std::vector<Choice>& unwell, std::size_t well, verdict::Question question) {
+    question.minds_meta = well == 0;  // Otherwise no fallback is needed.
+    select(unwell, question);
+    const auto serves = [](const auto& each) {
+        return is_in(each.rule) && each.instance->is_healthy();
     };
-    if (const auto serving = count(); serving > 0) return serving;
-    for (auto& choice : unwell) read_settings(choice.instance->record.meta(), choice);
-    return count();
+    return well + static_cast<std::size_t>(std::ranges::count_if(unwell, serves));
 }
 
 // A start that listens at the wrong address is not slow: it has failed.
@@ -73,7 +55,7 @@ bool may_still_start(const InstanceView& instance) {
     const auto checks = instance.record.checks();
     const bool may_reload = std::any_of(checks.begin(), checks.end(), is_port_just_closed);
     if (may_reload && lasting_health(checks) != Health::critical) return true;
-    return instance.is_starting &&
+    return instance.is_starting() &&
            std::none_of(checks.begin(), checks.end(), [](const Check& check) {
                return check.definition.id.starts_with(reach_check_prefix) &&
                       !awaits_start(check.definition);
@@ -91,7 +73,7 @@ std::size_t judge_instances(const std::vector<Choice>& unwell,
     std::size_t off = 0;
     for (const auto& choice : unwell) {
         const auto& instance = *choice.instance;
-        if (!to.drained && is_off(instance) && instance.record.drain())
+        if (!to.drained && instance.is_drained() && instance.record.drain())
             to.drained = describe(instance);
         auto excuse = find_excuse(instance, planned, now_ms);
         if (excuse && (to.until_ms == 0 || excuse->until_ms < to.until_ms))
@@ -111,7 +93,7 @@ std::size_t judge_instances(const std::vector<Choice>& unwell,
     }
     to.has_fault = worst_rank.first != off_rank;
     to.is_under_way = to.has_fault ? may_still_start(*worst) : to.until_ms != 0;
-    to.has_failed_start = to.has_fault && worst->is_starting && !to.is_under_way;
+    to.has_failed_start = to.has_fault && worst->is_starting() && !to.is_under_way;
     return off;
 }
 
@@ -119,14 +101,14 @@ std::size_t judge_instances(const std::vector<Choice>& unwell,
 std::string describe_floor(const std::vector<Choice>& unwell, const ServiceSum& sum) {
     constexpr std::int64_t together_ms = 60'000;
     const auto kept =
-        std::ranges::count_if(unwell, [](const auto& one) { return one.instance->is_kept; });
+        std::ranges::count_if(unwell, [](const auto& one) { return one.instance->is_kept(); });
     if (kept > 0)
         return "; the floor in [guard] keeps " + std::to_string(kept) +
                (kept == 1 ? " failing instance" : " failing instances") + " in the answers";
     if (unwell.size() < 3 || 2 * sum.serving >= sum.all) return {};
     const auto together = std::ranges::count_if(unwell, [&](const auto& one) {
         return std::abs(one.instance->since_ms - sum.worst.since_ms) < together_ms &&
-               !one.instance->is_starting && may_be_kept(*one.instance) &&
+               !one.instance->is_starting() && may_be_kept(*one.instance) &&
                !one.instance->record.meta().contains(std::string(catalog::floor_key));
     });
     if (together < 3 || 2 * static_cast<std::size_t>(together) <= sum.all) return {};
@@ -151,7 +133,7 @@ std::string explain_with_author(const Drain& drain) {
 }
 
 ServiceSum sum_up(const catalog::ServiceView& service,
-                  const catalog::Question& question,
+                  const verdict::Question& question,
                   const expectations::Expectation& expectation,
                   const gate::PlannedWork& planned,
                   std::int64_t now_ms) {
@@ -161,7 +143,7 @@ ServiceSum sum_up(const catalog::ServiceView& service,
     const bool is_short = !instances.empty() && sum.all < sum.expected;
     std::vector<Choice> unwell;
     for (const auto& instance : instances)
-        if (!is_well(instance)) unwell.push_back({.instance = &instance});
+        if (instance.state() != catalog::State::passing) unwell.push_back({.instance = &instance});
     if (!is_short && unwell.empty()) return sum;
     sum.serving = count_serving(unwell, sum.all - unwell.size(), question);
     const auto off = judge_instances(unwell, planned, now_ms, sum);

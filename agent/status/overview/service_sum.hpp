@@ -7,10 +7,10 @@
 // Holds:   an instance serves if it is in the answers and is not critical. DNS answers and HTTP
 //          lists use the same select().
 
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <array>
 #include <cstddef>
@@ -67,7 +67,7 @@ std::string explain_with_author(const Drain& drain);
 // For a service with instances: MissedServices judges the others. An instance that is off on purpose
 // counts towards the expected number. The question has no tags.
 ServiceSum sum_up(const catalog::ServiceView& service,
-                  const catalog::Question& question,
+                  const verdict::Question& question,
                   const expectations::Expectation& expectation = {},
                   const gate::PlannedWork& planned = {},
                   std::int64_t now_ms = 0);

@@ -12,9 +12,10 @@
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/http_client.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/sources/labels.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "coord/base/fallible.hpp"
 #include "coord/base/parsed.hpp"
 
@@ -104,7 +105,7 @@ void add_health(Entry& entry, const ConsulCheck& check) {
         entry.is_unchecked = (is_first || entry.is_unchecked) && !check.has_run && !is_maintenance;
     }
     if (!is_maintenance && check.status.health <= entry.status.health) return;
-    const auto reason = is_maintenance ? check.definition.notes : catalog::describe(check);
+    const auto reason = is_maintenance ? check.definition.notes : verdict::describe(check);
     entry.status = {check.status.health, valid_utf8(reason, reason_bytes_max)};
     entry.in_maintenance = is_maintenance;
 }
@@ -185,8 +186,8 @@ boost::json::object host_json(const EntryHost& host, bool keeps_existing) {
 Entry to_entry(const catalog::InstanceView& instance) {
     const auto& record = instance.record;
     Entry entry{.host = {std::string(record.node()), std::string(instance.address())},
-                .is_unchecked = instance.is_starting && !instance.maintenance && !instance.draining,
-                .is_lost = instance.hold != catalog::Hold::none};
+                .is_unchecked = instance.is_starting() && !instance.is_drained(),
+                .is_lost = instance.is_held()};
     entry.knows_host = instance.node && !instance.node->record.address.empty() && !entry.is_lost;
     if (instance.node) {
         const auto& node = instance.node->record;
@@ -204,10 +205,10 @@ Entry to_entry(const catalog::InstanceView& instance) {
     service.meta = record.meta();
     service.tagged_addresses = record.tagged_addresses();
     service.weights = record.weights();
-    const auto rule = catalog::judge(instance, {.worst = Health::passing});
+    const auto rule = verdict::judge(instance, {.worst = Health::passing});
     entry.status = {
-        instance.maintenance || instance.draining ? Health::critical : instance.health,
-        valid_utf8(catalog::explain({.instance = &instance, .rule = rule}), reason_bytes_max)};
+        instance.health(),
+        valid_utf8(verdict::explain({.instance = &instance, .rule = rule}), reason_bytes_max)};
     return entry;
 }
 

@@ -122,7 +122,7 @@ private:
 
     void look_at(const catalog::ServiceView& service) {
         for (const auto& instance : service.instances)
-            if (instance.node && instance.hold == catalog::Hold::none)
+            if (instance.node && !instance.is_held())
                 look_at(Candidate{instance.node->record, &instance, service.name});
     }
 
@@ -182,7 +182,7 @@ void order_for_gate(Job& job, const Fleet& fleet) {
         if (!is_chosen) continue;
         std::vector<std::string_view> serving;
         for (const auto& instance : service->instances) {
-            if (gate::serves(instance))
+            if (instance.counts_as_capacity())
                 serving.push_back(instance.record.node());
             else
                 broken.insert(instance.record.node());
@@ -217,7 +217,7 @@ void group_services(const Job& job, const Places& places, const Fleet& fleet, Gr
     for (const auto& service : fleet.catalog.services) {
         std::set<std::uint32_t> group;
         const auto is_inside = [&](const auto& instance) {
-            if (instance.health == Health::critical) return true;
+            if (!instance.is_healthy()) return true;
             const auto place = places.find(instance.record.node());
             if (place != places.end()) group.insert(place->second);
             return place != places.end() && group.size() <= job.batch;

@@ -9,9 +9,7 @@ namespace agent::jobs {
 namespace {
 
 bool is_broken_everywhere(const catalog::Instances& all) {
-    return !all.empty() && std::all_of(all.begin(), all.end(), [](const auto& one) {
-        return one.health == Health::critical && !one.draining && !one.maintenance;
-    });
+    return !all.empty() && std::ranges::all_of(all, &catalog::InstanceView::is_failing);
 }
 
 }  // namespace
@@ -31,14 +29,12 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
         if (is_broken_everywhere(service->instances)) serving.broken.insert(fold_case(name));
         for (const auto& instance : service->instances) {
             if (instance.record.node() != node) {
-                if (instance.health != Health::critical && instance.hold == catalog::Hold::none)
-                    serving.elsewhere.insert(fold_case(name));
+                if (instance.counts_as_capacity()) serving.elsewhere.insert(fold_case(name));
                 continue;
             }
             const std::string id(instance.record.id());
             // The catalog may lag behind this host, in both directions.
-            const bool serves = instance.health != Health::critical &&
-                                instance.hold == catalog::Hold::none &&
+            const bool serves = instance.counts_as_capacity() &&
                                 registrar.services().contains(id) && !unconfirmed.contains(id) &&
                                 registrar.service_health(id) != Health::critical;
             if (!serves) continue;

@@ -39,7 +39,7 @@ struct RunningHost {
 
     [[nodiscard]] std::ptrdiff_t count_serving(const std::string& service) {
         const auto& instances = catalog::instances_of(faces.services[service].get());
-        return std::count_if(instances.begin(), instances.end(), catalog::is_serving);
+        return std::ranges::count_if(instances, &catalog::InstanceView::is_healthy);
     }
     [[nodiscard]] bool has_problem(const std::string& name) const {
         return std::ranges::count(faces.problems_of_host, name, &Problem::name) > 0;

@@ -17,7 +17,7 @@ using support::make_service;
 
 // Returns "id priority weight first" for each selected instance.
 std::vector<std::string> selected(const std::vector<Instance>& instances,
-                                  agent::catalog::Question question = {}) {
+                                  agent::verdict::Question question = {}) {
     question.minds_meta = true;
     const auto view = make_service("s", instances);
     std::vector<Candidate> candidates;
@@ -102,8 +102,8 @@ TEST(Candidate, reads_the_settings_of_an_instance) {
         {{"dns-ttl", "90s"}, {"dns-priority", "32767"}, {"dns-none-healthy", "all"}, {"x", "y"}});
 
     EXPECT_EQ(read.ttl, std::chrono::seconds(90));
-    EXPECT_EQ(read.choice.priority, 32'767);
-    EXPECT_TRUE(read.choice.fail_open);
+    EXPECT_EQ(read.choice.instance->priority(), 32'767);
+    EXPECT_TRUE(read.choice.instance->fails_open());
     EXPECT_EQ(read.faults, 0U);
 }
 
@@ -114,7 +114,8 @@ TEST(Candidate, ignores_and_counts_malformed_settings) {
     }
     for (const auto* priority : {"", "32768", "-1", "1x", "99999999999"}) {
         EXPECT_EQ(candidate({{"dns-priority", priority}}).faults, 1U) << priority;
-        EXPECT_EQ(candidate({{"dns-priority", priority}}).choice.priority, 1) << priority;
+        EXPECT_EQ(candidate({{"dns-priority", priority}}).choice.instance->priority(), 1)
+            << priority;
     }
     EXPECT_EQ(candidate({{"dns-none-healthy", "some"}}).faults, 1U);
     EXPECT_EQ(candidate({{"dns-none-healthy", "none"}}).faults, 0U);

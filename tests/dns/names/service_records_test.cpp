@@ -150,15 +150,16 @@ private:
                                                 {"version", {"1", "2"}}};
         for (const auto& [key, values] : meta)
             if (one_in(8)) service.meta[key] = pick(values);
-        return with_state(
-            {agent::PackedRecord(record), nodes_.contains(node) ? nodes_[node] : nullptr});
+        Instance instance{agent::PackedRecord(record)};
+        if (nodes_.contains(node)) instance.attach(nodes_[node]);
+        return with_state(std::move(instance));
     }
 
     Instance with_state(Instance instance) {
-        instance.health = static_cast<agent::Health>(random_() % 3);
-        instance.maintenance = one_in(12);
-        instance.draining = one_in(12);
-        instance.hold = one_in(12) ? agent::catalog::Hold::many : agent::catalog::Hold::none;
+        support::set_health(instance, static_cast<agent::Health>(random_() % 3));
+        instance.set(agent::catalog::Reason::maintenance, one_in(12));
+        instance.set(agent::catalog::Reason::draining, one_in(12));
+        instance.set_hold(one_in(12) ? agent::catalog::Hold::many : agent::catalog::Hold::none);
         return instance;
     }
 

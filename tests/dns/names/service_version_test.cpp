@@ -29,7 +29,7 @@ protected:
     }
     void set_health(std::size_t place, agent::Health health) {
         auto instance = web->instances[place];
-        instance.health = health;
+        support::set_health(instance, health);
         publish(web->instances.changed({&web->instances[place]}, {instance}));
     }
     void publish(agent::catalog::Instances instances) {

@@ -93,7 +93,7 @@ struct Lists : testing::Test {
             check.status.health = static_cast<agent::Health>(random() % 5 % 3);
         }
         InstanceView instance{agent::PackedRecord(record)};
-        attach(instance, nodes.at(node));
+        instance.attach(nodes.at(node));
         instance.modify_index = agent::CatalogIndex{index};
         return instance;
     }
@@ -119,7 +119,7 @@ struct Lists : testing::Test {
             std::vector<InstanceView> come;
             for (const auto& instance : view->instances.on_node(name)) {
                 gone.push_back(&instance);
-                attach(come.emplace_back(instance), nodes[name]);
+                come.emplace_back(instance).attach(nodes[name]);
             }
             if (!gone.empty()) change(service, gone, std::move(come));
         }
@@ -190,7 +190,7 @@ struct Lists : testing::Test {
                 (shows_hosts && one.record.node() == no_node))
                 continue;
             if ((asked.tag.empty() || has_tag(one, asked.tag)) && is_in_rack(asked, *one.node) &&
-                (!asked.passing || one.health == agent::Health::passing))
+                (!asked.passing || one.health() == agent::Health::passing))
                 chosen.push_back(one);
         }
         std::stable_partition(chosen.begin(), chosen.end(), [&](const auto& one) {

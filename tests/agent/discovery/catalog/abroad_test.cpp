@@ -1,10 +1,10 @@
 #include "agent/discovery/catalog/abroad.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/selection.hpp"
 #include "agent/discovery/connections/targets.hpp"
 #include "agent/discovery/nss/name_link_table.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "tests/support/publications.hpp"
 #include "tests/support/remote_instances.hpp"
 
@@ -31,7 +31,7 @@ protected:
         const auto own = here.empty() ? nullptr : support::make_service(name, here);
         return make_whole(name, arrange(own, std::move(parts), all, all.rule_of(name)));
     }
-    [[nodiscard]] std::vector<std::string> answer(const Question& question) const {
+    [[nodiscard]] std::vector<std::string> answer(const verdict::Question& question) const {
         const auto view = whole();
         std::vector<std::string> addresses;
         for (const auto& choice : select(*view, question))
@@ -154,7 +154,7 @@ TEST_F(AbroadTest, balancers_get_the_next_site_as_backups_and_drain_this_one) {
 }
 
 TEST_F(AbroadTest, the_virtual_address_and_the_link_for_nss_follow_the_plain_name) {
-    const Question plain{.where = {Scope::plain}};
+    const verdict::Question plain{.where = {Scope::plain}};
     all.rules = {{"web"}};
     here.clear();
     nss::NameLinkRules rules;

@@ -19,7 +19,7 @@ protected:
         drains.put("10.0.0.1", znode);
     }
     InstanceView applied(bool is_changed = false) {
-        InstanceView instance{.record = PackedRecord(record)};
+        InstanceView instance{PackedRecord(record)};
         drains.apply(instance, is_changed);
         return instance;
     }

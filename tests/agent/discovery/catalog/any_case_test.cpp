@@ -17,7 +17,7 @@ service(const std::string& name, std::uint64_t index, const std::vector<std::str
         record.service.name = name;
         record.service.id = id;
         record.node = "host1";
-        support::edit(*view)->push_back({.record = PackedRecord(record)});
+        support::edit(*view)->emplace_back(PackedRecord(record));
     }
     return view;
 }

@@ -231,7 +231,7 @@ TEST_F(CatalogTest, tells_at_once_of_all_that_a_session_takes_along) {
     ASSERT_TRUE(reached());
 
     EXPECT_EQ(catalog_->find_node("host1"), nullptr);
-    EXPECT_EQ(catalog_->find_service("web")->instances[0].hold, Hold::last);
+    EXPECT_EQ(catalog_->find_service("web")->instances[0].hold(), Hold::last);
     for (const auto& publication : publications_)
         EXPECT_EQ(publication->nodes.empty(), publication->services.empty());
 }
@@ -266,7 +266,7 @@ TEST_F(CatalogTest, republishes_the_services_of_a_node_that_changed) {
     put(instance("web", "a", "host1"));
     put(instance("db", "a", "host2"));
     ASSERT_TRUE(reached());
-    EXPECT_EQ(catalog_->find_service("web")->instances[0].health, Health::passing);
+    EXPECT_EQ(catalog_->find_service("web")->instances[0].health(), Health::passing);
     const auto db = catalog_->find_service("db");
 
     auto node = test_node("host1");
@@ -275,8 +275,8 @@ TEST_F(CatalogTest, republishes_the_services_of_a_node_that_changed) {
     ASSERT_TRUE(reached());
 
     const auto web = catalog_->find_service("web");
-    EXPECT_EQ(web->instances[0].health, Health::critical);
-    EXPECT_TRUE(web->instances[0].maintenance);
+    EXPECT_EQ(web->instances[0].health(), Health::critical);
+    EXPECT_TRUE(web->instances[0].is_drained());
     EXPECT_EQ(web->index, index_of(set));
     EXPECT_EQ(catalog_->find_service("db"), db);
     EXPECT_EQ(catalog_->find_node("host1")->record.drain->reason, "kernel");

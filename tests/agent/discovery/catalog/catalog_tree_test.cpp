@@ -83,7 +83,7 @@ TEST_F(CatalogTreeTest, answers_with_the_list_in_a_services_own_znode) {
     settle();
     const auto web = [&] { return tree.find_service("web")->instances; };
     ASSERT_EQ(web().size(), 2U);
-    EXPECT_EQ(web()[0].health, Health::passing);
+    EXPECT_EQ(web()[0].health(), Health::passing);
 
     // One of them registers, and is lost again.
     put("/services/web/a@host1", R"({"name":"web","serviceId":"a","node":"host1","port":80,
@@ -91,7 +91,7 @@ TEST_F(CatalogTreeTest, answers_with_the_list_in_a_services_own_znode) {
     settle();
     ASSERT_EQ(web().size(), 2U);
     EXPECT_EQ(web()[1].record.id(), "a");
-    EXPECT_TRUE(web()[1].draining) << "what is registered counts";
+    EXPECT_TRUE(web()[1].is_drained()) << "what is registered counts";
     EXPECT_TRUE(tree.take_endangered().empty());
     tree.removed_below_services("/services/web/a@host1", next());
     settle();
@@ -116,7 +116,7 @@ TEST_F(CatalogTreeTest, drains_what_no_agent_has_registered) {
     put("/services/db/1@rack", R"({"name":"db","serviceId":"1","node":"rack","external":true})");
     settle();
     const auto is_draining = [&](const char* service) {
-        return tree.find_service(service)->instances[0].draining;
+        return tree.find_service(service)->instances[0].is_drained();
     };
     EXPECT_FALSE(is_draining("web"));
 
@@ -126,7 +126,7 @@ TEST_F(CatalogTreeTest, drains_what_no_agent_has_registered) {
     settle();
     EXPECT_TRUE(is_draining("web"));
     EXPECT_EQ(tree.find_service("web")->instances[0].since_ms, 5000);
-    EXPECT_FALSE(tree.find_service("web")->instances[1].draining);
+    EXPECT_FALSE(tree.find_service("web")->instances[1].is_drained());
     EXPECT_TRUE(is_draining("db"));
 
     tree.removed_drained("/roster/drained/10.0.0.1", next());
@@ -154,7 +154,7 @@ TEST_F(CatalogTreeTest, an_old_drain_ends_in_whichever_order_the_znodes_of_a_ret
     const auto web = tree.find_service("web");
     ASSERT_EQ(web->instances.size(), 6U);
     for (const auto& instance : web->instances)
-        EXPECT_FALSE(instance.draining) << instance.record.node();
+        EXPECT_FALSE(instance.is_drained()) << instance.record.node();
 }
 
 TEST_F(CatalogTreeTest, an_external_instance_is_undrained_with_its_host_after_a_reboot) {
@@ -163,12 +163,12 @@ TEST_F(CatalogTreeTest, an_external_instance_is_undrained_with_its_host_after_a_
     settle();
     put("/roster/nodes/rack", R"({"name":"rack","drain":{"reason":"x"}})");
     settle();
-    EXPECT_TRUE(tree.find_service("db")->instances[0].draining);
+    EXPECT_TRUE(tree.find_service("db")->instances[0].is_drained());
 
     put("/roster/drained/rack", "{}");
     put("/roster/nodes/rack", R"({"name":"rack"})");
     settle();
-    EXPECT_FALSE(tree.find_service("db")->instances[0].draining);
+    EXPECT_FALSE(tree.find_service("db")->instances[0].is_drained());
 }
 
 TEST_F(CatalogTreeTest, an_external_instance_keeps_its_own_drain_when_its_host_gets_an_agent) {
@@ -179,7 +179,7 @@ TEST_F(CatalogTreeTest, an_external_instance_keeps_its_own_drain_when_its_host_g
     put("/roster/nodes/rack", R"({"name":"rack"})");
     settle();
 
-    EXPECT_TRUE(tree.find_service("db")->instances[0].draining);
+    EXPECT_TRUE(tree.find_service("db")->instances[0].is_drained());
 }
 
 TEST_F(CatalogTreeTest, has_the_index_of_what_was_published_while_more_is_under_way) {
@@ -244,7 +244,7 @@ TEST_F(CatalogTreeTest, an_instance_starts_until_its_checks_have_passed) {
         check.definition.kind = CheckKind::tcp;
         put("/services/web/web@host1", encode(record));
         settle();
-        return tree.find_service("web")->instances[0].is_starting;
+        return tree.find_service("web")->instances[0].is_starting();
     };
 
     EXPECT_TRUE(is_starting_with({}));
@@ -271,7 +271,7 @@ TEST_F(CatalogTreeTest, a_unit_that_fails_again_and_again_does_not_count_as_star
         }
         put("/services/web/web@host1", encode(record));
         settle();
-        return tree.find_service("web")->instances[0].is_starting;
+        return tree.find_service("web")->instances[0].is_starting();
     };
 
     EXPECT_TRUE(is_starting_with(""));
@@ -300,7 +300,7 @@ TEST_F(LostHost, leaves_its_instances_to_the_guard) {
     lose_host();
 
     ASSERT_EQ(instances().size(), 1U);
-    EXPECT_EQ(instances()[0].hold, Hold::last);
+    EXPECT_EQ(instances()[0].hold(), Hold::last);
     EXPECT_EQ(instances()[0].address(), "10.0.0.1") << "which was its node's";
     EXPECT_FALSE(last->exact) << "other agents may have released it";
     EXPECT_EQ(tree.find_node("host1"), nullptr);
@@ -323,7 +323,7 @@ TEST_F(LostHost, gets_its_instances_back_as_they_were) {
     settle();
 
     ASSERT_EQ(instances().size(), 1U);
-    EXPECT_EQ(instances()[0].hold, Hold::none);
+    EXPECT_EQ(instances()[0].hold(), Hold::none);
     EXPECT_TRUE(last->exact);
 }
 
@@ -360,7 +360,7 @@ TEST_F(LostHost, is_judged_anew_after_a_restart) {
     for (const auto age : {std::chrono::minutes(1), std::chrono::minutes(11)}) {
         CatalogTree next_tree;
         next_tree.restore(saved, std::chrono::milliseconds(age).count());
-        EXPECT_EQ(next_tree.find_service("web")->instances[0].hold, Hold::none);
+        EXPECT_EQ(next_tree.find_service("web")->instances[0].hold(), Hold::none);
 
         next_tree.settled(next(), coord::Zxid{zxid}, true, now);
 
@@ -383,7 +383,7 @@ TEST_F(CatalogTreeTest, has_the_servers_of_the_core_as_instances_of_consul) {
     ASSERT_EQ(servers().size(), 1U);
     EXPECT_EQ(servers()[0].address(), "10.0.0.1");
     EXPECT_EQ(servers()[0].record.port(), 2888);
-    EXPECT_EQ(servers()[0].health, Health::passing);
+    EXPECT_EQ(servers()[0].health(), Health::passing);
 
     put("/services/consul/consul@host1",
         R"({"name":"consul","serviceId":"consul","node":"host1"})");

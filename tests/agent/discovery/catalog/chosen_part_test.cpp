@@ -117,7 +117,7 @@ TEST_F(ChosenPartTest, keeps_a_removed_service_while_the_guard_holds_its_instanc
     tree.removed_below_services("/services/db", {});
     part.named("db", false);
     settle();
-    EXPECT_EQ(tree.find_service("db")->instances[0].hold, Hold::last);
+    EXPECT_EQ(tree.find_service("db")->instances[0].hold(), Hold::last);
     EXPECT_THAT(services, ElementsAre("db"));
 
     tree.guard().release("host1");
@@ -139,7 +139,7 @@ TEST_F(ChosenPartTest, holds_what_the_server_held_when_it_began_to_follow) {
     const auto& instances = tree.find_service("db")->instances;
     ASSERT_EQ(instances.size(), 1U) << "the other one was deregistered";
     EXPECT_EQ(instances[0].address(), "10.0.0.7");
-    EXPECT_EQ(instances[0].hold, Hold::last);
+    EXPECT_EQ(instances[0].hold(), Hold::last);
 }
 
 TEST_F(ChosenPartTest, knows_a_limited_number_of_names) {

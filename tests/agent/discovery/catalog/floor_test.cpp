@@ -1,6 +1,6 @@
 #include "agent/discovery/catalog/floor.hpp"
 
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -27,12 +27,12 @@ protected:
         shown = floor.apply("web", all, shown, now);
         std::string hosts;
         for (const auto& one : shown)
-            if (is_in(judge(one, {.worst = Health::passing}))) hosts += one.record.node();
+            if (is_in(verdict::judge(one, {.worst = Health::passing}))) hosts += one.record.node();
         return hosts;
     }
     void fail_all_but_the_last() {
         answered();
-        for (std::size_t i = 0; i < 4; ++i) all[i].health = Health::critical;
+        for (std::size_t i = 0; i < 4; ++i) support::set_health(all[i], Health::critical);
     }
 
     std::vector<InstanceView> all;
@@ -44,9 +44,9 @@ protected:
 TEST_F(FloorTest, keeps_only_as_many_as_are_lacking) {
     fail_all_but_the_last();
     EXPECT_EQ(answered(), "014");
-    all[3].health = Health::passing;
+    support::set_health(all[3], Health::passing);
     EXPECT_EQ(answered(), "034");
-    all[2].health = Health::passing;
+    support::set_health(all[2], Health::passing);
     EXPECT_EQ(answered(), "234");
     EXPECT_FALSE(floor.tests().is_holding());
 }
@@ -57,12 +57,12 @@ TEST_F(FloorTest, outlasts_a_lost_session) {
     auto registered = std::exchange(all, {});
     EXPECT_EQ(answered(), "");
     all = std::move(registered);
-    for (std::size_t i = 0; i < 4; ++i) all[i].is_starting = true;
+    for (std::size_t i = 0; i < 4; ++i) all[i].set(Reason::starting);
     EXPECT_EQ(answered(), "014");
 }
 
 TEST_F(FloorTest, keeps_none_that_it_has_not_seen_serve) {
-    for (auto& one : all) one.health = Health::critical;
+    for (auto& one : all) support::set_health(one, Health::critical);
     EXPECT_EQ(answered(), "");
 }
 
@@ -70,8 +70,8 @@ TEST_F(FloorTest, keeps_none_that_is_drained_or_loses_its_role) {
     support::change_record(all[0], [](auto& record) { record.service.tags = {"Primary"}; });
     fail_all_but_the_last();
     support::change_record(all[0], [](auto& record) { record.service.tags = {}; });
-    all[0].health = Health::critical;
-    all[1].draining = true;
+    support::set_health(all[0], Health::critical);
+    all[1].set(Reason::draining);
     EXPECT_EQ(answered(), "24");
 }
 
@@ -89,9 +89,9 @@ TEST_F(FloorTest, does_not_wear_away_when_each_instance_is_drained_for_a_moment)
     fail_all_but_the_last();
     answered();
     for (std::size_t i = 0; i < 4; ++i) {
-        all[i].draining = true;
+        all[i].set(Reason::draining);
         EXPECT_EQ(answered().size(), 3U);
-        all[i].draining = false;
+        all[i].set(Reason::draining, false);
         EXPECT_EQ(answered(), "014");
     }
 }

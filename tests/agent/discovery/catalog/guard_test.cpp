@@ -37,7 +37,8 @@ protected:
         living.insert(living.end(), held.begin(), held.end());
         Names names;
         for (const auto& one : living)
-            names.push_back((one.hold == Hold::none ? "" : "held ") + std::string(one.record.id()));
+            names.push_back((one.hold() == Hold::none ? "" : "held ") +
+                            std::string(one.record.id()));
         return names;
     }
     // The outcome of all connections that are due by then.
@@ -88,18 +89,18 @@ TEST_F(GuardTest, holds_the_last_instance) {
 
 TEST_F(GuardTest, holds_the_last_instance_that_is_in_service) {
     auto critical = instance(1);
-    critical.health = Health::critical;
+    support::set_health(critical, Health::critical);
 
     EXPECT_EQ(apply({critical}, instances(2, 2)), (Names{"web-1", "held web-2"}));
 }
 
 TEST_F(GuardTest, never_holds_what_was_out_of_service_or_has_no_port) {
     auto critical = instance(1);
-    critical.health = Health::critical;
+    support::set_health(critical, Health::critical);
     auto drained = instance(2);
-    drained.draining = true;
+    drained.set(Reason::draining);
     auto maintained = instance(3);
-    maintained.maintenance = true;
+    maintained.set(Reason::maintenance);
 
     EXPECT_EQ(apply({}, {critical, drained, maintained, instance(4, 0)}), Names{});
     EXPECT_TRUE(guard.is_idle());

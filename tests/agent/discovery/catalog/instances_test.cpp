@@ -16,7 +16,9 @@ InstanceView numbered(unsigned number, std::int64_t since_ms = 0, Hold hold = Ho
     InstanceRecord record;
     record.node = "host" + std::to_string(10'000 + number / 10);
     record.service.id = std::to_string(100'000 + number);
-    return {.record = PackedRecord(record), .hold = hold, .since_ms = since_ms};
+    InstanceView instance(PackedRecord(record), {}, {}, since_ms);
+    instance.set_hold(hold);
+    return instance;
 }
 
 Instances first_numbers(unsigned count) {

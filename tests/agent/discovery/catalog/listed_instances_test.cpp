@@ -50,7 +50,8 @@ TEST_F(ListedInstancesTest, give_way_to_registered_ones_at_the_same_place) {
     record.service.port = 80;
     record.node = "host1";
 
-    EXPECT_EQ(ids({{.record = PackedRecord(record)}}), (Ids{"web:10.0.0.1:80", "web:10.0.0.2:81"}));
+    EXPECT_EQ(ids({InstanceView(PackedRecord(record))}),
+              (Ids{"web:10.0.0.1:80", "web:10.0.0.2:81"}));
 }
 
 TEST_F(ListedInstancesTest, go_with_their_list) {

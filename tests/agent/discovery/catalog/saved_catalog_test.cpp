@@ -38,7 +38,7 @@ TEST(SavedCatalog, is_read_back_as_it_was) {
     ASSERT_EQ(instances.size(), 2U);
     EXPECT_EQ(instances[1].record.port(), 81);
     EXPECT_EQ(instances[1].address(), "10.0.0.2");
-    EXPECT_EQ(instances[1].health, Health::passing);
+    EXPECT_EQ(instances[1].health(), Health::passing);
     EXPECT_EQ(catalog.dynamic_names, small_catalog().dynamic_names);
     EXPECT_EQ(catalog.acl, "{}");
 }

@@ -1,6 +1,6 @@
 #include "agent/discovery/catalog/site_views.hpp"
 
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "tests/support/publications.hpp"
 #include "tests/support/remote_instances.hpp"
 
@@ -39,7 +39,7 @@ protected:
     }
     static std::vector<std::string> answer_of(const ServiceView& view) {
         std::vector<std::string> addresses;
-        for (const auto& choice : select(view, {.where = {Scope::plain}}))
+        for (const auto& choice : verdict::select(view, {.where = {Scope::plain}}))
             if (is_in(choice.rule)) addresses.emplace_back(choice.instance->address());
         return addresses;
     }

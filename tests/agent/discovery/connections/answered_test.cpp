@@ -162,17 +162,17 @@ TEST(AnsweredEndpoints, an_instance_with_any_silent_port_is_not_another_one) {
 }
 
 std::set<host::Endpoint> select_endpoints(const catalog::ServiceView& service,
-                                          const catalog::Question& question) {
+                                          const verdict::Question& question) {
     std::set<host::Endpoint> all;
-    for (const auto& choice : catalog::select(service, question))
-        if (catalog::is_in(choice.rule))
+    for (const auto& choice : verdict::select(service, question))
+        if (verdict::is_in(choice.rule))
             all.emplace(boost::asio::ip::make_address(std::string(choice.instance->address())),
                         choice.instance->record.port());
     return all;
 }
 
 TEST(AnsweredEndpoints, follows_random_changes_as_if_it_selected_anew) {
-    const catalog::Question question{.minds_meta = true};
+    const verdict::Question question{.minds_meta = true};
     support::RandomService web(8, 75);  // It often fails open.
     AnsweredEndpoints answered(question);
     std::set<host::Endpoint> before;

@@ -69,7 +69,7 @@ TEST_F(HungInstancesTest, a_drain_does_not_end_the_hang) {
     serve(Seconds(1));
     find(bulletins::FindingKind::hung, 0);
     auto db = *answered.find_service("db");
-    support::edit(db)->front().draining = true;
+    support::edit(db)->front().set(catalog::Reason::draining);
     answered.put("db", std::make_shared<const catalog::ServiceView>(db));
 
     hung.take({}, time(5));

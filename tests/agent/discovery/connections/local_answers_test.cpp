@@ -48,7 +48,8 @@ protected:
         show(answers.take_changes());
         Ports ports;
         if (!shown) return ports;
-        for (const auto& choice : select(*shown, {.tags = std::move(tags), .minds_meta = true}))
+        for (const auto& choice :
+             verdict::select(*shown, {.tags = std::move(tags), .minds_meta = true}))
             if (is_first(choice.rule)) ports.push_back(choice.instance->record.port());
         return ports;
     }
@@ -189,8 +190,10 @@ TEST_F(LocalAnswersTest, an_instance_that_is_kept_out_for_flapping_replaces_an_u
     support::change_record(support::edit(service)->front(), [](InstanceRecord& record) {
         record.checks.resize(1);
         record.checks[0].definition.id = std::string(flap_check_prefix) + "web-1";
+        record.checks[0].definition.service_id = "web-1";
         record.checks[0].status.health = Health::critical;
     });
+    support::edit(service)->front().attach(other);
     list_view(std::make_shared<const catalog::ServiceView>(service));
     EXPECT_EQ(answered(), Ports{2});
 

@@ -88,7 +88,7 @@ TEST(LeaseReaper, finds_the_leases_that_a_saved_catalog_had_already) {
     LeaseReaper reaper(io, unused, "one", [] { return 0; });
     auto web = std::make_shared<catalog::ServiceView>();
     web->name = "web";
-    support::edit(*web)->push_back({.record = PackedRecord(leased("late", 9'000'000))});
+    support::edit(*web)->emplace_back(PackedRecord(leased("late", 9'000'000)));
 
     reaper.publish(support::changed_services({{web, web}}));
     EXPECT_EQ(reaper.metrics().at(0).value, 1);

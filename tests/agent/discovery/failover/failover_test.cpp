@@ -1,6 +1,6 @@
 #include "agent/discovery/failover/failover.hpp"
 
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "tests/support/whole_views.hpp"
 
 #include <gtest/gtest.h>
@@ -65,7 +65,7 @@ TEST(Failover, has_the_sites_that_select_answers_with) {
                                   has(7) ? Health::passing : Health::critical});
 
         std::set<std::string> answered;
-        for (const auto& choice : select(*web, {.where = {catalog::Scope::plain}}))
+        for (const auto& choice : verdict::select(*web, {.where = {catalog::Scope::plain}}))
             if (is_in(choice.rule) && choice.site != nullptr) answered.insert(choice.site->site);
         const auto found = find_failover(web.get()).value_or(Failover()).sites;
 

@@ -389,7 +389,7 @@ TEST_F(RegistrarTest, keeps_a_drain_without_its_data_directory) {
         for (const auto& service : publication->services) {
             if (!service.after) continue;
             for (const auto& instance : service.after->instances)
-                EXPECT_EQ(instance.health, Health::critical) << "not even for a moment";
+                EXPECT_EQ(instance.health(), Health::critical) << "not even for a moment";
         }
     }
     EXPECT_EQ(again.registrar().drained().host, Drain{"disk"});

@@ -37,7 +37,7 @@ protected:
         if (!web) return 0;
         return static_cast<std::size_t>(
             std::count_if(web->instances.begin(), web->instances.end(), [](const auto& instance) {
-                return instance.health != Health::critical;
+                return instance.health() != Health::critical;
             }));
     }
     // Its node may vanish from the catalog a moment before them.

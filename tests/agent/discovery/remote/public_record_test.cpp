@@ -42,8 +42,8 @@ TEST(PublicRecord, has_health_and_drain_but_nothing_of_how_they_came_about) {
     const auto& remote = tree.services().at("web").front().instances.front();
 
     EXPECT_THAT(content, testing::Not(testing::HasSubstr("secret")));
-    EXPECT_EQ(remote.health, Health::critical) << "it is drained";
-    EXPECT_TRUE(remote.draining);
+    EXPECT_EQ(remote.health(), Health::critical) << "it is drained";
+    EXPECT_TRUE(remote.is_drained());
     EXPECT_EQ(remote.node->record.meta.at("rack"), "7");
     EXPECT_EQ(digest_of(remote), digest_of(to_view(record)));
 }

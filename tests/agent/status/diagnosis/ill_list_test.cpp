@@ -18,7 +18,7 @@ std::shared_ptr<const catalog::ServiceView> make_failing(const std::vector<Insta
                                                          const std::string& check_id = "tcp") {
     auto service = *support::make_service("web", instances);
     for (auto& instance : support::edit(service)) {
-        if (instance.health != Health::critical) continue;
+        if (!instance.is_failing()) continue;
         support::change_record(instance, [&](auto& record) {
             Check check;
             check.definition.id = check_id;

@@ -27,7 +27,9 @@ InstanceView instance(const std::string& id, std::shared_ptr<const NodeView> nod
     record.service.id = id;
     record.node = node->record.name;
     record.node_address = node->record.address;
-    return {.record = PackedRecord(record), .node = std::move(node), .health = Health::passing};
+    InstanceView instance{PackedRecord(record)};
+    instance.node = std::move(node);
+    return instance;
 }
 
 InstanceView failing(InstanceView view, const std::string& output) {
@@ -36,7 +38,7 @@ InstanceView failing(InstanceView view, const std::string& output) {
     check.definition.service_id = view.record.id();
     check.status = {Health::critical, output};
     change_record(view, [&](auto& record) { record.checks = {check}; });
-    view.health = Health::critical;
+    support::set_health(view, Health::critical);
     return view;
 }
 
@@ -177,7 +179,7 @@ TEST_F(ChangesTest, notes_what_is_held_and_for_how_long) {
     publish({instance("a", host1_), instance("b", host2_)}, {host1_, host2_});
 
     auto held = instance("a", host1_);
-    held.hold = Hold::many;
+    held.set_hold(Hold::many);
     publish({instance("b", host2_), held}, {}, {"host1"});
     publish({instance("b", host2_)});
 
@@ -208,7 +210,7 @@ TEST_F(ChangesTest, names_the_check_of_the_node) {
     check.status = {Health::warning, "90 %"};
     sick->record.checks = {check};
     auto after = instance("a", sick);
-    after.health = Health::warning;
+    support::set_health(after, Health::warning);
 
     publish({after}, {sick});
 
@@ -219,8 +221,8 @@ TEST_F(ChangesTest, notes_maintenance_with_its_reason) {
     publish({instance("a", host1_)}, {host1_});
     auto kept = instance("a", host1_);
     change_record(kept, [](auto& record) { record.drain = Drain{.reason = "disk", .now = true}; });
-    kept.maintenance = true;
-    kept.health = Health::critical;
+    kept.set(catalog::Reason::maintenance);
+    support::set_health(kept, Health::critical);
 
     publish({kept});
     publish({instance("a", host1_)});

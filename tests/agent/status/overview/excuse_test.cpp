@@ -33,7 +33,7 @@ protected:
         auto service = *support::make_service("web", {failing, good});
         support::change_record(support::edit(service)->at(0),
                                [&](auto& record) { record.checks = {check}; });
-        support::edit(service)->at(0).is_starting = true;
+        support::edit(service)->at(0).set(catalog::Reason::starting);
         return service;
     }
 

@@ -30,7 +30,7 @@ Service service(const std::string& name, const Names& nodes) {
         record.service.name = name;
         record.service.id = name;
         record.node = on;
-        support::edit(view)->push_back({PackedRecord(record)});
+        support::edit(view)->emplace_back(PackedRecord(record));
     }
     return std::make_shared<const catalog::ServiceView>(view);
 }

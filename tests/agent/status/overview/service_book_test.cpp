@@ -27,10 +27,9 @@ protected:
             one.service.ephemeral = on.ephemeral;
             one.service.registered_by = on.user;
             one.registered_ms = now_ms;
-            support::edit(*view)->push_back({.record = PackedRecord(one),
-                                             .health = on.health,
-                                             .create_index = created,
-                                             .since_ms = now_ms});
+            support::set_health(support::edit(*view)->emplace_back(
+                                    PackedRecord(one), created, CatalogIndex(), now_ms),
+                                on.health);
         }
         wait({});
     }

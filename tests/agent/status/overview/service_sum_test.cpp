@@ -69,13 +69,13 @@ TEST(ServiceSum, names_the_worst_instance_that_failed_first) {
 }
 
 TEST(ServiceSum, counts_as_many_as_select_chooses_after_random_changes) {
-    const catalog::Question question{.worst = Health::passing, .minds_meta = true};
+    const verdict::Question question{.worst = Health::passing, .minds_meta = true};
     support::RandomService web(8, 70);
     for (int step = 0; step < 1000; ++step) {
         web.change();
         const auto chosen =
             std::ranges::count_if(select(*web.view(), question), [](const auto& one) {
-                return is_in(one.rule) && one.instance->health != Health::critical;
+                return is_in(one.rule) && one.instance->health() != Health::critical;
             });
         ASSERT_EQ(sum_up(*web.view(), question).serving, static_cast<std::size_t>(chosen)) << step;
     }

@@ -1,7 +1,9 @@
-#include "agent/discovery/catalog/selection.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/settings/dns.hpp"
+#include "agent/discovery/catalog/meta_settings.hpp"
+#include "agent/discovery/verdict/explanation.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -9,9 +11,12 @@
 #include <string>
 #include <vector>
 
-namespace agent::catalog {
+namespace agent::verdict {
 namespace {
 
+using catalog::Hold;
+using catalog::Reason;
+using catalog::ServiceTtls;
 using support::Instance;
 
 const auto selection_host = support::make_node("host1", "10.0.0.1");
@@ -59,8 +64,10 @@ TEST(Select, takes_an_instance_that_is_kept_out_for_flapping_back_if_it_is_the_l
             record.checks.resize(2);
             record.checks[0].status.health = own;
             record.checks[1].definition.id = std::string(flap_check_prefix) + "web-1";
+            record.checks[1].definition.service_id = "web-1";
             record.checks[1].status.health = Health::critical;
         });
+        support::edit(service)->front().attach(selection_host);
         return select(service, question).front().rule;
     };
 
@@ -87,9 +94,9 @@ TEST(ConfiguredTtl, ignores_the_case_of_names) {
     using std::chrono::seconds;
     const ServiceTtls ttls{{"*", seconds(1)}, {"API-*", seconds(2)}, {"api-x", seconds(3)}};
 
-    EXPECT_EQ(configured_ttl(ttls, "web", {}), seconds(1));
-    EXPECT_EQ(configured_ttl(ttls, "api-y", {}), seconds(2));
-    EXPECT_EQ(configured_ttl(ttls, "Api-X", {}), seconds(3));
+    EXPECT_EQ(catalog::configured_ttl(ttls, "web", {}), seconds(1));
+    EXPECT_EQ(catalog::configured_ttl(ttls, "api-y", {}), seconds(2));
+    EXPECT_EQ(catalog::configured_ttl(ttls, "Api-X", {}), seconds(3));
 }
 
 TEST(Select, minds_priorities_and_zones_only_if_it_is_asked_to) {
@@ -124,7 +131,7 @@ TEST(Explain, names_the_check_or_the_reason) {
                            [&](auto& record) { record.checks = {check}; });
     support::change_record(support::edit(service)->at(1),
                            [](auto& record) { record.drain = Drain{"kernel"}; });
-    support::edit(service)->at(1).draining = true;
+    support::edit(service)->at(1).set(Reason::draining);
 
     const auto choices = select(service, {});
 
@@ -160,4 +167,4 @@ TEST(DnsQuestion, is_what_the_configuration_says) {
 }
 
 }  // namespace
-}  // namespace agent::catalog
+}  // namespace agent::verdict

@@ -1,0 +1,100 @@
+#pragma once
+// Decides which instances of a service are in an answer, and says why the others are not.
+//
+// Fed by:  the catalog's views.
+// Read by: DNS answers, HTTP lists and `roster services NAME`. They all use this, so they agree.
+//          Each handles order and filter expressions itself.
+// Thread:  any; pure functions.
+// Holds:   the steps have a fixed order: each instance by itself, the fallback, the sites, the
+//          priorities, and the zone. A drained instance is in no answer.
+
+#include "agent/base/config/config_fwd.hpp"
+#include "agent/discovery/catalog/abroad.hpp"
+#include "agent/discovery/catalog/views.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace agent::verdict {
+
+// Why an instance was chosen or not.
+enum class Rule : std::uint8_t {
+    chosen,
+    held,        // chosen as well, though its host is lost: see Guard
+    other_zone,  // only in SRV answers, after the instances of this agent's zone
+    stand_by,    // only in SRV answers, after the instances of a lower dns-priority
+    // In no answer:
+    other_tag,
+    warning,
+    critical,
+    maintenance,
+    draining,
+    // In no answer, though the instance is healthy:
+    next_site,   // its site is the first that would stand in; a backup for balancers
+    other_site,  // its site is not needed, or is lost
+    site_drained,
+};
+
+constexpr bool is_in(Rule rule) { return rule <= Rule::stand_by; }
+constexpr bool is_first(Rule rule) { return rule <= Rule::held; }  // also in A and AAAA answers
+std::string_view format(Rule rule);                                // "chosen", "other zone", …
+
+struct Question {
+    Health worst = Health::warning;      // the worst accepted health; critical: accepts everything
+    std::vector<std::string> tags = {};  // an instance must have all of them
+    bool minds_meta = false;             // dns-priority and dns-none-healthy count
+    // Instances of this zone come before others of the same priority, as long as enough of them
+    // are healthy. Empty: no zone is preferred.
+    std::string zone = {};
+    unsigned zone_healthy_percent_min = 50;
+    catalog::Where where = {};  // Zones count only while no other site is in the answer.
+    std::vector<std::string> ignored_checks = {};  // by id, as prepared queries name them
+};
+
+// Returns the question for a DNS query of a service's plain name, on an agent in `zone`.
+Question dns_question(const config::DnsConfig& config, const std::string& zone);
+
+struct Choice {
+    const catalog::InstanceView* instance = nullptr;
+    std::uint16_t priority = 1;        // of SRV; written by select()
+    Rule rule = Rule::chosen;          // written by select()
+    std::optional<bool> is_near = {};  // it is in Question::zone; if empty, select() finds out
+    const catalog::SitePart* site = nullptr;  // null: it is of this site
+    catalog::Standing standing = {};          // of its site
+};
+
+// The instances of one site that a question is about.
+struct Offered {
+    const catalog::Instances* instances = nullptr;
+    const catalog::SitePart* site = nullptr;  // as in Choice, like the next
+    catalog::Standing standing = {};
+};
+
+bool has_tags(const catalog::InstanceView& instance, const Question& question);
+// Whether it has the tags, and needs no fallback. Only such instances keep clients in their site.
+bool is_healthy_enough(const catalog::InstanceView& instance, const Question& question);
+// Decides about an instance by itself, as HTTP lists do. Of the fallbacks, only the floor applies.
+Rule judge(const catalog::InstanceView& instance, const Question& question);
+// Returns the lists that the question is about: that of this site, then the others in their order.
+std::vector<Offered> find_offered(const catalog::ServiceView& service, const catalog::Where& where);
+// Appends the instances of these lists in their order.
+void add_choices(const catalog::ServiceView& service,
+                 const Question& question,
+                 std::vector<Choice>& choices);
+// Returns how many instances with these tags the zone has lost lately: see catalog::Vacancy.
+std::size_t count_vacant(const catalog::ServiceView& service,
+                         const std::string& zone,
+                         const std::vector<std::string>& tags);
+// Decides about each of `choices`, which belong to one service. `vacant`: see count_vacant().
+void select(std::vector<Choice>& choices, const Question& question, std::size_t vacant = 0);
+// Decides about every instance that add_choices() appends.
+std::vector<Choice> select(const catalog::ServiceView& service, const Question& question);
+
+// The instance's share of the answers and of their load. One that a fallback takes gets at least 1.
+std::uint16_t weight_of(const catalog::InstanceView& instance);
+
+}  // namespace agent::verdict
