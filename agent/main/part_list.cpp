@@ -5,6 +5,7 @@
 #include "agent/discovery/catalog/cloned_host.hpp"
 #include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/checks/flap_watch.hpp"
+#include "agent/discovery/checks/role_keeper.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"
 #include "agent/discovery/external/external_checks.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
@@ -121,6 +122,18 @@ void add_stuck_master(const Identity& self, const Knowledge& known) {
                                      .leads = [&] { return self.core.status(true).leads; },
                                      .list_servers = self.core.server_list(),
                                      .find_server = find_server});
+}
+
+void add_role_keeper(const Identity& self, const Knowledge& known, const OwnServices& own) {
+    self.parts.make<checks::RoleKeeper>(
+        known.client,
+        own.registrar,
+        checks::RoleKeeperOptions{.watch = own.roles,
+                                  .catalog = known.catalog,
+                                  .disk = self.disk,
+                                  .file = self.config.data_dir / "roles.json",
+                                  .boot_id = self.environment.clocks.boot_id(),
+                                  .session_timeout = self.config.coord.session_timeout});
 }
 
 void add_external_checks(const Groups& groups) {
@@ -251,6 +264,7 @@ void list_writers(const Groups& groups) {
     parts.add(own.check_tls);
     parts.add(own.runner);
     parts.add(own.roles);
+    add_role_keeper(self, known, own);
     parts.make<checks::FlapWatch>(
         self.environment.io,
         own.registrar,

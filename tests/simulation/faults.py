@@ -163,7 +163,7 @@ async def role_changes(turn: Turn) -> None:
 
 @step("primary")
 async def primary_lost(turn: Turn) -> None:
-    """The primary's host loses power. A replica takes over, and the former primary comes back as a replica."""
+    """The primary's host loses power. A replica takes over, and the former primary comes back, at once or later as a replica."""
     databases = [instance for instance in programs(turn) if instance.check == "role"]
     promoted = turn.choose([instance for instance in databases if not instance.is_primary])
     with turn.take([instance.host for instance in databases if instance.is_primary and instance.host.is_member]) as host, host_fault(turn.world, [host]):
@@ -173,6 +173,21 @@ async def primary_lost(turn: Turn) -> None:
             instance.change(is_primary=instance is promoted)
         await turn.hold()
         host.power_on()
+    if turn.chance.random() < 0.5:
+        await keep_stale(turn, next(instance for instance in databases if instance.host is host), promoted)
+
+
+async def keep_stale(turn: Turn, former: Instance, successor: Instance) -> None:
+    """For a while, the former primary tells its check that it has the role. That ends with any other fault, because it may then get the tag."""
+    def is_only_fault() -> bool:
+        others = sum(fault.ended > turn.begun - 30 for fault in turn.world.history.faults) - 1
+        return others == 0 and truth.is_expected(successor, former.host) and turn.world.now > turn.begun + 10
+
+    ends = turn.world.now + 30
+    while is_only_fault() and turn.world.now < ends:
+        former.is_stale = True
+        await asyncio.sleep(0.1)
+    former.is_stale = False
 
 
 async def hold_failing_reloads(turn: Turn, host: Host) -> None:

@@ -303,7 +303,7 @@ async def tell_role(host: Host, _args: list[str], _given: str) -> Result:
     for _ in range(10):  # longer than the check's timeout
         if database.state == "hung":
             await asyncio.sleep(0.5)
-    return Result(0 if database.state == "serving" and database.is_primary else 2, "", "")
+    return Result(0 if database.state == "serving" and (database.is_primary or database.is_stale) else 2, "", "")
 
 
 async def reload_balancer(host: Host, _args: list[str], _given: str) -> Result:

@@ -436,6 +436,68 @@ class Mended(unittest.TestCase):
 
         self.assert_script_holds(script, 35, "role by connection", "problem role_unclear", hosts=2, features=["primary", "virtual", "connections"])
 
+    def test_a_primary_that_boots_lacks_its_role_beside_its_successor_and_waits_for_it_without_the_core(self):
+        async def reboot(turn, host, seconds):
+            with faults.host_fault(turn.world, [host]):
+                host.power_off()
+                await asyncio.sleep(seconds)
+                host.power_on()
+
+        async def expect(turn, hosts, primaries, seconds):
+            for _ in range(2 * seconds):
+                await asyncio.sleep(0.5)
+                for host in hosts:
+                    found = await read_addresses(host, "primary.db.service")
+                    turn.world.compare(f"the primary on {host.name}", found, [each.host.address for each in primaries])
+
+        async def script(turn):
+            old, new = sorted(find_instances(turn, "db"), key=lambda instance: not instance.is_primary)
+            outage = turn.world.simulator.spawn(faults.cut_power(turn, turn.site.servers))
+            await reboot(turn, old.host, 3)
+            await asyncio.sleep(1)
+            await expect(turn, [old.host], [], 7)
+            await asyncio.sleep(4)
+            await expect(turn, [old.host], [old], 3)
+            await outage
+            await asyncio.sleep(30)
+
+            old.change(is_primary=False, is_stale=True)
+            rebooting = turn.world.simulator.spawn(reboot(turn, old.host, 20))
+            await asyncio.sleep(1)
+            new.change(is_primary=True)
+            await rebooting
+            await asyncio.sleep(1)
+            await expect(turn, turn.site.hosts, [new], 15)
+            await reboot(turn, old.host, 1)
+            await asyncio.sleep(1)
+            await expect(turn, turn.site.hosts, [new], 15)
+            old.change(is_stale=False)
+
+        self.assert_script_holds(script, 40, "problem role_withheld", hosts=4, features=["primary"])
+
+    def test_a_zone_that_was_made_smaller_is_preferred_again_after_ten_minutes(self):
+        def write_with_zone(host, write=fleet.write_settings):
+            write(host)
+            file = host.folder / "roster.toml"
+            far = '[[service]]\nname = "cache"\nport = 7000\nzone = "b"\n' * (host is host.site.hosts[-1])
+            file.write_text(f'zone = "a"\n{file.read_text()}{far}')
+
+        async def script(turn):
+            near = turn.site.hosts[0]
+            for number in range(1, 6):
+                await near.roster("register", "cache", "--id", f"cache{number}", "--port", str(7000 + number))
+            for number in range(2, 6):
+                await near.roster("deregister", f"cache{number}")
+            found = []
+            for seconds in (1, 590, 20):
+                await asyncio.sleep(seconds)
+                found.append(len(set(await read_addresses(near, "cache.service"))))
+            turn.world.compare("the number of addresses", found, [2, 2, 1])
+            await near.roster("deregister", "cache1")
+
+        with mock.patch("fleet.write_settings", write_with_zone):
+            self.assert_script_holds(script, 620, hosts=2)
+
     def test_a_drain_names_pooled_connections_or_waits_for_them(self):
         async def script(turn):
             for instance in find_instances(turn, "web"):

@@ -191,6 +191,7 @@ class Instance:
         self.check = check  # "http", "tcp", "role", or none
         self.id = f"{service}-{host.node}"
         self.state, self.is_primary = "serving", False
+        self.is_stale = False  # It has been replaced as the primary, but tells its check that it still is.
         self.is_registered: bool | None = True  # None here and below: the operator cannot know
         self.is_drained: bool | None = False
         self.stopped_on_purpose: float | None = None  # since when

@@ -35,6 +35,8 @@ public:
     // Call it with the ids of the checks that are new, gone or defined differently.
     void update_checks(const std::set<std::string>& ids);
     [[nodiscard]] Problems problems() const;
+    using Roles = std::map<std::string, std::pair<std::string, std::string>>;
+    [[nodiscard]] const Roles& roles() const { return roles_; }
 
 private:
     [[nodiscard]] Problems find_timeouts() const;
@@ -42,7 +44,7 @@ private:
     const registry::Registrar& registrar_;
     const CheckRunner& runner_;
     const catalog::Catalog& catalog_;
-    std::map<std::string, std::pair<std::string, std::string>> roles_;  // service id, tag; by check
+    Roles roles_;                   // service id, tag; by check
     std::set<std::string> polled_;  // ids of the checks with any tag that the agent runs
 };
 

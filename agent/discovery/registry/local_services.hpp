@@ -23,6 +23,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace agent::registry {
@@ -54,6 +55,9 @@ struct Changes {
     std::set<std::string> checks;      // ids of those that are new, gone or defined differently
     std::set<std::string> registered;  // ids of services, also of those that stay the same
 };
+
+using WithheldTags =
+    std::set<std::pair<std::string, std::string>>;  // service id, tag in lower case
 
 enum class Outputs { first_lines, whole };  // of checks, in znodes
 
@@ -112,6 +116,8 @@ public:
     // Replaces the services that are kept out because they flap: reasons by id. They get a critical
     // check, also if they are registered later. A restart forgets them.
     void set_kept_out(std::map<std::string, std::string> reasons);
+    // Replaces the tags that services lack although their checks give them. A restart forgets them.
+    void set_withheld_tags(WithheldTags tags);
     // While its port is closed, the service has a critical check, unless set_unreachable() has given
     // it one. A new address or port starts with nothing seen.
     void set_seen_port(const std::string& id, SeenPort seen);
@@ -192,6 +198,7 @@ private:
     void touch_owner(const std::string& service_id);
     void drain_service(const std::string& id, std::optional<Drain> drain);
     void touch_node();
+    void apply_checks(const std::vector<Check>& checks, ServiceDefinition& service) const;
     void drain_node();
     void refresh_node_checks();
     [[nodiscard]] std::optional<LocalService> find_service_at(std::string_view path) const;
@@ -210,7 +217,8 @@ private:
     bool has_recent_drains_ = false;  // lines that the line with all drains does not include
     std::optional<Drain> shutdown_;
     std::map<std::string, std::string> awaiting_files_;
-    std::map<std::string, std::string> kept_out_;    // reasons, by service id
+    std::map<std::string, std::string> kept_out_;  // reasons, by service id
+    WithheldTags withheld_tags_;
     std::map<std::string, Check> unreachable_;       // by service id
     std::map<std::string, std::string> restarting_;  // address and port, by service id
     std::size_t services_max_;

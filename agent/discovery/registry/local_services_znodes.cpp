@@ -121,6 +121,23 @@ void Registrations::set_kept_out(std::map<std::string, std::string> reasons) {
     kept_out_ = std::move(reasons);
 }
 
+void Registrations::set_withheld_tags(WithheldTags tags) {
+    WithheldTags changed;
+    std::ranges::set_symmetric_difference(
+        tags, withheld_tags_, std::inserter(changed, changed.end()));
+    for (const auto& [id, tag] : changed) touch_owner(id);
+    withheld_tags_ = std::move(tags);
+}
+
+// A tag that no check decides is never withheld.
+void Registrations::apply_checks(const std::vector<Check>& checks,
+                                 ServiceDefinition& service) const {
+    apply_tag_checks(checks, service.tags);
+    for (const auto& [check, status] : checks)
+        if (!check.tag.empty() && withheld_tags_.contains({service.id, fold_case(check.tag)}))
+            std::erase(service.tags, check.tag);
+}
+
 void Registrations::set_seen_port(const std::string& id, SeenPort seen) {
     auto service = services_.at(id);
     if (service.seen_port == seen) return;
@@ -173,11 +190,10 @@ std::optional<LocalService> Registrations::find_service_at(std::string_view path
 }
 
 LocalService Registrations::with_current_tags(LocalService service) const {
-    auto& tags = service.definition.tags;
-    if (service.overridden_tags) tags = *service.overridden_tags;
+    if (service.overridden_tags) service.definition.tags = *service.overridden_tags;
     std::vector<Check> checks;
     for (const auto& id : checks_of(service.definition.id)) checks.push_back(checks_.at(id));
-    apply_tag_checks(checks, tags);
+    apply_checks(checks, service.definition);
     return service;
 }
 
@@ -191,7 +207,7 @@ InstanceRecord Registrations::instance(LocalService service) const {
     record.drain = drained_.find(record.service.id);
     for (const auto& id : checks_of(record.service.id)) record.checks.push_back(checks_.at(id));
     if (service.overridden_tags) record.service.tags = std::move(*service.overridden_tags);
-    apply_tag_checks(record.checks, record.service.tags);
+    apply_checks(record.checks, record.service);
     if (auto reason = find_reason(awaiting_files_, record.service); !reason.empty())
         record.checks.push_back(
             failed_check("_service_files:", "Files", record.service.id, std::move(reason)));

@@ -372,6 +372,11 @@ void Registrar::set_kept_out(std::map<std::string, std::string> reasons) {
     state_->apply();
 }
 
+void Registrar::set_withheld_tags(WithheldTags tags) {
+    state_->registrations.set_withheld_tags(std::move(tags));
+    state_->apply();
+}
+
 void Registrar::on_failing(std::function<void(const Failing&)> told) {
     state_->failing = std::move(told);
 }

@@ -155,6 +155,7 @@ public:
     void set_seen_port(const std::string& id, SeenPort seen);
     void expect_restart(const std::string& id);                     // see Registrations
     void set_kept_out(std::map<std::string, std::string> reasons);  // see Registrations
+    void set_withheld_tags(WithheldTags tags);                      // see Registrations
 
     // Called when a service has been registered, also if it has not changed.
     void on_registered(std::function<void(const std::string& id)> told);

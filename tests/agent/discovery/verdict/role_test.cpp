@@ -1,0 +1,128 @@
+#include "agent/discovery/verdict/role.hpp"
+
+#include "agent/base/model/tag_check.hpp"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace agent::verdict {
+namespace {
+
+// An instance "db" on each host. The role is that of the one on host "b".
+class RoleTest : public testing::Test {
+protected:
+    enum class Is : std::uint8_t { replica, primary, waiting, failing_primary };
+    struct On {
+        std::string host;
+        Is state;
+    };
+
+    static catalog::InstanceView make_instance(const On& on) {
+        InstanceRecord record;
+        record.service.id = record.service.name = "db";
+        record.node = on.host;
+        auto& [check, status] = record.checks.emplace_back();
+        check.tag = "Primary";
+        status =
+            shown_status(check, {on.state == Is::replica ? Health::critical : Health::passing, ""});
+        if (on.state != Is::waiting) apply_tag_checks(record.checks, record.service.tags);
+        catalog::InstanceView instance{PackedRecord(record)};
+        instance.set(catalog::Reason::failed, on.state == Is::failing_primary);
+        return instance;
+    }
+    // Returns whether the tag is withheld.
+    bool see(const std::vector<On>& hosts) {
+        std::vector<catalog::InstanceView> all;
+        all.reserve(hosts.size());
+        for (const auto& on : hosts) all.push_back(make_instance(on));
+        review(role, all, "b", life, now);
+        return role.is_withheld;
+    }
+    void come_back_replaced() {
+        see({{"b", Is::primary}, {"c", Is::replica}});
+        life = "second";
+        EXPECT_TRUE(see({{"b", Is::waiting}, {"c", Is::primary}}));
+    }
+
+    Role role{{"db", "db", "primary"}};
+    std::string life = "first";
+    Role::Time now;
+};
+
+TEST_F(RoleTest, names_the_successor_only_while_the_check_passes) {
+    come_back_replaced();
+    EXPECT_EQ(role.holder, "db on c");
+    EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
+    EXPECT_EQ(role.holder, "");
+}
+
+TEST_F(RoleTest, is_replaced_while_its_program_still_starts) {
+    see({{"b", Is::primary}, {"c", Is::replica}});
+    life = "second";
+    EXPECT_FALSE(see({{"b", Is::replica}, {"c", Is::replica}}));
+    EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
+}
+
+TEST_F(RoleTest, is_replaced_while_it_is_not_registered) {
+    see({{"b", Is::primary}, {"c", Is::replica}});
+    EXPECT_TRUE(see({{"c", Is::primary}}));
+}
+
+TEST_F(RoleTest, is_not_replaced_by_a_second_primary_that_it_has_seen_come) {
+    see({{"b", Is::primary}, {"c", Is::replica}});
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
+    life = "second";
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
+}
+
+TEST_F(RoleTest, only_the_first_of_two_replaced_instances_takes_the_role) {
+    come_back_replaced();
+    EXPECT_TRUE(see({{"a", Is::waiting}, {"b", Is::waiting}}));
+    EXPECT_FALSE(see({{"b", Is::waiting}, {"c", Is::waiting}}));
+    EXPECT_FALSE(see({{"a", Is::waiting}, {"b", Is::primary}}));
+}
+
+TEST_F(RoleTest, stays_replaced_while_it_waits_or_stands_in) {
+    come_back_replaced();
+    now += 2 * replacement_settles_in;
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::failing_primary}}));
+    now += 2 * replacement_settles_in;
+    EXPECT_FALSE(see({{"a", Is::replica}, {"b", Is::primary}}));
+    now += 2 * replacement_settles_in;
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::waiting}}));
+    EXPECT_TRUE(see({{"b", Is::primary}, {"c", Is::primary}}));
+}
+
+TEST_F(RoleTest, is_not_replaced_by_a_stale_primary_that_has_stood_in) {
+    see({{"a", Is::waiting}, {"b", Is::primary}});
+    life = "second";
+    EXPECT_FALSE(see({{"a", Is::primary}, {"b", Is::waiting}}));
+    EXPECT_FALSE(see({{"a", Is::primary}, {"b", Is::primary}}));
+
+    see({{"a", Is::replica}, {"b", Is::primary}});
+    life = "third";
+    EXPECT_TRUE(see({{"a", Is::primary}, {"b", Is::waiting}}));
+}
+
+TEST_F(RoleTest, counts_as_any_other_primary_a_while_after_its_successor_was_demoted) {
+    come_back_replaced();
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::replica}}));
+    now += replacement_settles_in;
+    see({{"b", Is::primary}, {"c", Is::replica}});
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
+}
+
+TEST_F(RoleTest, counts_as_any_other_replica_after_a_while) {
+    come_back_replaced();
+    EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
+    now += replacement_settles_in;
+    EXPECT_FALSE(see({{"b", Is::replica}, {"c", Is::primary}}));
+    EXPECT_TRUE(role.record.is_blank());
+}
+
+}  // namespace
+}  // namespace agent::verdict

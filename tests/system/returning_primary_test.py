@@ -1,0 +1,162 @@
+#!/usr/bin/python3
+"""A primary that was replaced while it was away does not get its tag back, although its check passes."""
+
+import json
+import pathlib
+import signal
+import tempfile
+import unittest
+
+import cases
+from roster import SHORT_SESSION, Agent, pause, wait_until
+
+
+class ReturningPrimary(unittest.TestCase):
+    """The instances "old" and "new" are on hosts of these names. A third host has the core."""
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.core = self.enterContext(Agent("--node", "core"))
+        self.hosts = {}
+        for name in ("old", "new"):
+            self.start(name)
+
+    def start(self, name):
+        self.hosts[name] = self.enterContext(Agent("--node", name, data_dir=self.folder / name, connect=self.core.coord, session_timeout=SHORT_SESSION))
+
+    def register(self, **primaries):
+        for name, is_primary in primaries.items():
+            check = {"CheckID": "role", "TTL": "1h", "Tag": "primary", "Status": "passing" if is_primary else "critical"}
+            checks = [check, {"CheckID": "up", "TTL": "1h", "Status": "passing"}]
+            self.hosts[name].put("/v1/agent/service/register", {"Name": "db", "ID": name, "Checks": checks})
+        self.expect(**primaries)
+
+    def report(self, name, result, check="role"):
+        self.hosts[name].put(f"/v1/agent/check/{result}/{check}")
+
+    def holders(self):
+        return {entry["Service"]["ID"]: "primary" in entry["Service"]["Tags"] for entry in self.core.get("/v1/health/service/db").json()}
+
+    def expect(self, **holders):
+        wait_until(f"the roles are {holders}", lambda: self.holders() == holders, 30)
+
+    def problems(self):
+        return [(line["Problem"], line["Host"]) for line in self.core.get("/v1/roster/overview").json()["Wrong"] if line["Problem"].startswith("role_")]
+
+    def await_saved(self, name, **fields):
+        wait_until("the role is on disk", lambda: any(fields.items() <= role.items() for role in self.saved_roles(name)))
+
+    def saved_roles(self, name):
+        file = self.folder / name / "roles.json"
+        return json.loads(file.read_text()).get("roles", []) if file.exists() else []
+
+    def fail_over(self, end=Agent.kill):
+        self.register(old=True, new=False)
+        self.await_saved("old")
+        end(self.hosts["old"])
+        self.expect(new=False)
+        self.report("new", "pass")
+        self.expect(new=True)
+
+    def expect_withheld(self, name="old"):
+        wait_until("status reports it", lambda: self.problems() == [("role_withheld", name)], 30)
+        self.assertEqual(self.holders(), {"old": name != "old", "new": name != "new"})
+
+    def test_it_never_has_the_tag_beside_its_successor(self):
+        self.fail_over()
+        self.start("old")
+        self.expect_withheld()
+        self.await_saved("old", successor="new@new")
+        self.hosts["old"].terminate()
+        self.start("old")
+        self.expect_withheld()
+
+        # The journal has every change of the catalog.
+        entries = self.core.get("/v1/roster/journal?name=db").json()
+        self.assertEqual([entry for entry in entries if "primary" in json.dumps(entry) and entry["Instance"] == "old"], [])
+
+    def test_the_same_holds_after_a_pause_of_its_host(self):
+        self.fail_over(lambda agent: pause(agent.process))
+        self.hosts["old"].process.send_signal(signal.SIGCONT)
+        self.expect_withheld()
+
+    def test_the_problem_ends_when_it_becomes_a_replica_and_it_can_be_promoted_again(self):
+        self.fail_over()
+        self.start("old")
+        self.expect_withheld()
+
+        self.report("old", "fail")
+        wait_until("the problem has ended", lambda: not self.problems())
+        self.report("new", "fail")
+        self.report("old", "pass")
+        self.expect(old=True, new=False)
+
+    def test_it_stands_in_only_while_its_successor_fails(self):
+        self.fail_over()
+        self.start("old")
+        self.expect_withheld()
+
+        self.report("new", "fail", "up")
+        self.expect(old=True, new=True)
+        self.report("new", "pass", "up")
+        self.expect_withheld()
+
+    def test_it_stands_in_only_while_its_successor_is_away(self):
+        self.fail_over()
+        self.start("old")
+        self.await_saved("new", stale=["old@old"])
+
+        self.hosts["new"].terminate()
+        self.expect(old=True)
+        self.start("new")
+        self.expect(old=False, new=True)
+
+    def test_a_second_failover_replaces_the_successor(self):
+        self.fail_over()
+        self.start("old")
+        self.await_saved("new", stale=["old@old"])
+        self.report("old", "fail")
+        self.await_saved("new", stale=[])
+
+        self.hosts["new"].kill()
+        self.report("old", "pass")
+        self.expect(old=True)
+        self.start("new")
+        self.expect_withheld("new")
+
+    def test_it_keeps_the_role_if_nobody_has_taken_it(self):
+        self.register(old=True, new=False)
+        self.await_saved("old")
+        self.hosts["old"].terminate()
+        self.expect(new=False)
+        self.start("old")
+        self.expect(old=True, new=False)
+
+    def test_one_of_several_holders_gets_the_tag_back(self):
+        self.register(old=True, new=True)
+        wait_until("it knows of the other holder", lambda: not self.saved_roles("old"))
+        self.hosts["old"].terminate()
+        self.expect(new=True)
+        self.start("old")
+        self.expect(old=True, new=True)
+
+    def test_registered_tags_are_left_alone(self):
+        self.hosts["old"].put("/v1/agent/service/register", {"Name": "db", "ID": "old", "Tags": ["primary"]})
+        self.expect(old=True)
+        self.hosts["old"].terminate()
+        self.hosts["new"].put("/v1/agent/service/register", {"Name": "db", "ID": "new", "Tags": ["primary"]})
+        self.expect(new=True)
+        self.start("old")
+        self.expect(old=True, new=True)
+
+    def test_a_damaged_file_does_not_keep_the_agent_from_starting(self):
+        self.register(old=True, new=False)
+        self.hosts["old"].terminate()
+        (self.folder / "old/roles.json").write_text('{"roles": [{"id": 7')
+        self.start("old")
+        self.expect(old=True, new=False)
+        wait_until("the file is written anew", lambda: "heldIn" in (self.folder / "old/roles.json").read_text())
+
+
+if __name__ == "__main__":
+    cases.main()
