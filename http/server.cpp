@@ -233,7 +233,12 @@ struct Server::Parts {
     ServerOptions options;
     const AgentParts behind;
     CatalogView catalog;
-    agent::overview::Picture picture{options.dns_question, options.clock_ms, options.has_dns_name};
+    agent::overview::Picture picture{
+        options.dns_question,
+        [this] {
+            return agent::Now{agent::steady_now(), options.clock_ms ? options.clock_ms() : 0};
+        },
+        options.has_dns_name};
     std::string revocation;  // see OwnState
     KvView kv;
     ConsulView consul;

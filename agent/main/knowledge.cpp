@@ -116,7 +116,7 @@ catalog::CatalogKeeperOptions keeper_options(const Identity& self,
     if (following != nullptr) std::swap(file, other);
     std::error_code ignored;
     std::filesystem::remove(other, ignored);
-    return {file, self.core.ensemble(), wall_clock(self.environment.clocks), collect};
+    return {file, self.core.ensemble(), self.environment.clocks, collect};
 }
 
 void open_dns(const Identity& self, const Knowledge& known) {
@@ -143,7 +143,7 @@ void answer_from_file(const Identity& self, Knowledge& known) {
     Faces::Names names;
     const auto saved = self.data.was_with_first_release() ? std::nullopt : known.keeper.load();
     if (saved) {
-        known.restored = known.catalog.restore(*saved, self.environment.clocks.wall_ms());
+        known.restored = known.catalog.restore(*saved);
         coord::logger("agent").info("answering from the saved catalog services={} age_s={}",
                                     saved->services.size(),
                                     known.restored->age / std::chrono::seconds(1));
@@ -176,13 +176,14 @@ const Knowledge& build_knowledge(const Identity& self) {
         wall_clock(clocks),
         [&clocks] { return clocks.since_boot(); },
         warn_of_clock);
-    auto& catalog =
-        parts.own<catalog::Catalog>(client,
-                                    catalog::CatalogOptions{.guard = self.config.guard,
-                                                            .follows_all = self.follows_all(),
-                                                            .own_api = find_own_api(self.config),
-                                                            .node = self.node.name,
-                                                            .prober = &self.environment.prober});
+    auto& catalog = parts.own<catalog::Catalog>(
+        client,
+        catalog::CatalogOptions{.guard = self.config.guard,
+                                .follows_all = self.follows_all(),
+                                .own_api = find_own_api(self.config),
+                                .node = self.node.name,
+                                .prober = &self.environment.prober,
+                                .clock_ms = [&clock] { return clock.now_ms(); }});
     const auto everything = [&](catalog::Scope scope) {
         return narrow(list_everything(catalog, self.status), scope);
     };

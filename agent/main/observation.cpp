@@ -27,8 +27,9 @@ Observation::Observation(const Identity& self,
       investigation_(known.client, ill_, known.bulletins, investigation_options(master)),
       questions_(known.client, questions_options()) {
     if (self.stands_for_master())
-        picture_.emplace(verdict::dns_question(self.config.dns, self.config.zone),
-                         known.clock_ms());
+        picture_.emplace(verdict::dns_question(self.config.dns, self.config.zone), [&known] {
+            return Now{steady_now(), known.clock.now_ms()};
+        });
 }
 
 void Observation::start() {

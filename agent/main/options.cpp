@@ -159,6 +159,9 @@ registry::RegistrarOptions registrar_options(const config::Config& config,
     options.patience = config.coord.write_patience;
     options.clock_ms = wall_clock(clocks);
     options.since_boot = [&clocks] { return clocks.since_boot(); };
+    options.boot_clock = [&clocks, id = host::boot_stamp(clocks).boot_id] {
+        return host::BootStamp{id, host::boot_time(clocks)};
+    };
     if (config.checks.share_outputs) options.outputs = registry::Outputs::whole;
     return options;
 }

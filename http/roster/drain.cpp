@@ -273,7 +273,7 @@ bool has_unwritten_drain(const Stores& stores, const DrainTarget& target) {
 Waits find_waits(const Api& api, const DrainTarget& target, bool is_unwritten) {
     if (!api.catalog.connected())
         return {json::array{"other hosts, because this agent has no connection to the core"}, {}};
-    const auto now = api.options.clock_ms();
+    const auto now = agent::steady_now();
     bool is_answered = is_unwritten;
     std::chrono::milliseconds cached{0};
     std::chrono::milliseconds longest{0};
@@ -285,8 +285,8 @@ Waits find_waits(const Api& api, const DrainTarget& target, bool is_unwritten) {
             if (!ttl) ttl = api.options.longest_ttl(*service.view);
             longest = std::max(longest, *ttl);
             cached = std::max(cached,
-                              std::chrono::milliseconds(instance.since_ms - now) + *ttl +
-                                  agent::registry::agents_follow_within);
+                              *ttl + agent::registry::agents_follow_within -
+                                  agent::age_at(instance.changed_at, now));
         }
     }
     if (is_answered)

@@ -193,7 +193,10 @@ coord::Task<Response> get_overview(StatusApi& api, const Request& request) {
         co_return response;
     }
     Query query{std::string(overview_key), evaluate};
-    co_return co_await read(api, request, std::get<ReadOptions>(std::move(options)), query);
+    auto response = co_await read(api, request, std::get<ReadOptions>(std::move(options)), query);
+    if (api.options.clock_ms)
+        response.header.emplace_back("X-Roster-Now", std::to_string(api.options.clock_ms()));
+    co_return response;
 }
 
 std::shared_ptr<const std::string> share_overview(Api& api, const Who& who) {

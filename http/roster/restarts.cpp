@@ -84,8 +84,8 @@ coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
     wanted.find_obstacle = [&api, restart](const agent::gate::AllPermits& held) -> std::string {
         const auto service =
             agent::catalog::unite(api.stores.catalog.find_spellings(restart->service));
-        restart->earlier =
-            find_earlier_restarts(*restart, held, service.get(), api.options.clock_ms());
+        restart->earlier = find_earlier_restarts(
+            *restart, held, service.get(), api.options.clock_ms(), agent::steady_now());
         if (restart->earlier.empty()) return {};
         return restart->earlier.front() + " has restarted for the same change, and is not back";
     };
@@ -121,7 +121,7 @@ Response renew_restart_permit(Api& api, const Request& request) {
     const bool serves =
         agent::gate::has_come_back(api.stores.catalog.find_service(name).get(),
                                    agent::instance_name(request.parameter, api.options.node),
-                                   now_ms);
+                                   agent::steady_now());
     return reply(request, json::object{{"Granted", true}, {"Serves", serves}});
 }
 

@@ -66,14 +66,15 @@ void FollowedContainers::restore(const ServiceDefinition& service, const CheckSt
 }
 
 void FollowedContainers::take(const ContainerNews& news, std::int64_t now_ms, SteadyTime now) {
+    const Now at{std::chrono::floor<std::chrono::milliseconds>(now), now_ms};
     const bool was_away = !std::exchange(engine_fault_, news.fault).empty();
     engine_refusal_ = news.refusal;
     const bool is_complete = news.is_whole && news.fault.empty();
     if (is_complete) remove_all_but(news.changed, now);
     for (const auto& id : news.gone) remove(id);
-    for (const auto& container : news.changed) put(container, now_ms);
+    for (const auto& container : news.changed) put(container, at);
     for (const auto& id : std::exchange(unsettled_, {}))
-        if (containers_.contains(id)) review(containers_.at(id), now_ms);
+        if (containers_.contains(id)) review(containers_.at(id), at);
     end_holds(now);
     if (!is_complete && was_away == !news.fault.empty()) return;
 
@@ -138,7 +139,7 @@ void FollowedContainers::end_holds(SteadyTime now) {
     }
 }
 
-void FollowedContainers::put(const Container& container, std::int64_t now_ms) {
+void FollowedContainers::put(const Container& container, Now now) {
     const auto [found, is_new] = containers_.try_emplace(container.id);
     auto& followed = found->second;
     const auto& before = is_new ? container : followed.container;
@@ -147,7 +148,7 @@ void FollowedContainers::put(const Container& container, std::int64_t now_ms) {
     if (restarts != 0)
         followed.short_runs = restarts > 0 && was_short ? followed.short_runs + restarts : 0;
     followed.container = container;
-    review(followed, now_ms);
+    review(followed, now);
 }
 
 void FollowedContainers::remove(const std::string& id) {
@@ -161,12 +162,11 @@ void FollowedContainers::remove(const std::string& id) {
 }
 
 // Returns nothing if the container should not be registered.
-std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
-                                                     std::int64_t now_ms) {
+std::optional<CheckStatus> FollowedContainers::judge(Followed& followed, Now now) {
     const auto& container = followed.container;
+    followed.ages.forget_unused();
     const auto lasts = [&](std::int64_t since_ms, std::int64_t span_ms) {
-        const bool does =
-            since_ms != 0 && now_ms - since_ms < span_ms && since_ms - now_ms < span_ms;
+        const bool does = since_ms != 0 && followed.ages.note(since_ms, now).count() < span_ms;
         if (does) unsettled_.insert(container.id);
         return does;
     };
@@ -195,9 +195,9 @@ std::optional<CheckStatus> FollowedContainers::judge(const Followed& followed,
     return CheckStatus{Health::passing, {}};
 }
 
-void FollowedContainers::review(Followed& followed, std::int64_t now_ms) {
+void FollowedContainers::review(Followed& followed, Now now) {
     const auto& container = followed.container;
-    const auto status = judge(followed, now_ms);
+    const auto status = judge(followed, now);
     sources::LeftOut left_out;
     auto declared = read_declaration(container, rules_, left_out);
     if (!status || !declared.value) declared.value.emplace();

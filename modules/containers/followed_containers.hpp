@@ -11,6 +11,7 @@
 //          connections.
 
 #include "agent/base/config/settings/guard.hpp"
+#include "agent/base/model/ages.hpp"
 #include "agent/base/model/check.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
@@ -93,6 +94,7 @@ private:
         Container container;
         std::int64_t short_runs = 0;  // in a row
         std::set<std::string> ids;    // of its services
+        Ages ages;                    // of the engine's times
     };
     struct Offer {
         std::string owner;  // the container's id; empty if the service was restored
@@ -110,17 +112,17 @@ private:
         SteadyTime held_until;  // if the engine no longer lists it
     };
 
-    void put(const Container& container, std::int64_t now_ms);
+    void put(const Container& container, Now now);
     void remove(const std::string& id);
     void remove_all_but(const std::vector<Container>& containers, SteadyTime now);
     void hold_missing(const std::set<std::string>& listed, SteadyTime now);
     void end_holds(SteadyTime now);
-    void review(Followed& followed, std::int64_t now_ms);
+    void review(Followed& followed, Now now);
     void aim(Offer& offer, const Container& container) const;
     void note_faults(const Container& container,
                      const std::string& refusal,
                      const sources::LeftOut& left_out);
-    std::optional<CheckStatus> judge(const Followed& followed, std::int64_t now_ms);
+    std::optional<CheckStatus> judge(Followed& followed, Now now);
     bool claim(const Container& container, const std::string& id);
     void withdraw(const std::string& id, std::string failure);
     void refresh(Offer& offer);

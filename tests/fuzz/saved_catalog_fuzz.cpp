@@ -105,7 +105,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     follow_saved(*read.value);
     agent::catalog::CatalogTree tree({.guard = {.hold_max = std::chrono::milliseconds(0)}});
     agent::catalog::SiteViews views({{}, [&](auto name) { return tree.find_service(name); }});
-    const auto restored = views.restore(*read.value, tree.restore(*read.value, 0), {});
+    const auto restored = views.restore(*read.value, tree.restore(*read.value), {});
     for (const auto& [before, after] : restored->services)
         agent::verdict::select(*after, {.minds_meta = true, .where = {agent::catalog::Scope::any}});
     // All of it is gone.

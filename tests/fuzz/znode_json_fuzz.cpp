@@ -118,6 +118,7 @@ void show_overview(std::string_view lines) {
     agent::bulletins::Bulletins bulletins;
     agent::diagnosis::Reports reports;
     overview::HostRecords records;
+    agent::Ages ages;
     for (std::size_t number = 0; !lines.empty(); ++number) {
         const auto line = lines.substr(0, lines.find('\n'));
         lines.remove_prefix(std::min(line.size() + 1, lines.size()));
@@ -138,9 +139,9 @@ void show_overview(std::string_view lines) {
         std::ignore = agent::connections::decode_saved_addresses(line);
         std::ignore = agent::expectations::decode_failures(host, line);
         if (const auto record = agent::expectations::decode_expectation(line).value)
-            overview::review(*record, {}, now_ms);
+            overview::review(*record, {}, {.day_ms = now_ms}, ages);
     }
-    overview::review(records, {}, {}, overview::Judged::all, now_ms);
+    overview::review(records, {}, {}, overview::Judged::all, {.day_ms = now_ms}, ages);
     encode(overview::list_absent(records, {}));
     agent::diagnosis::is_cut_off("host3", reports);
 

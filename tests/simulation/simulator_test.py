@@ -4,6 +4,7 @@
 import argparse
 import asyncio
 import itertools
+import json
 import os
 import pathlib
 import runpy
@@ -31,6 +32,7 @@ from world import Instance
 
 PROGRAM = os.environ["FLEET_SIMULATOR"]
 SIMULATE = pathlib.Path(__file__).resolve().parents[1] / "simulate"
+DAY = 86400
 FULL = 1  # the seed of a step disk_full that leaves no byte
 
 
@@ -667,6 +669,85 @@ class Mended(unittest.TestCase):
         for steps_after in (0, 14):
             with self.subTest(steps_after):
                 self.assert_script_holds(script, 70, "problem role_unclear", hosts=1, features=["primary"])
+
+    def test_status_keeps_its_ages_and_grace_periods_when_clocks_step_by_a_day(self):
+        async def script(turn):
+            async def compare_line(name, section, age):
+                overview = await host.read("/v1/roster/overview")
+                found = [key for key in ("Wrong", "OnPurpose") for line in overview[key] if line["Name"] == name]
+                turn.world.compare(f"the line of {name}", found, [section])
+                *_, shown = (line.split() for line in (await host.roster("status")).out.splitlines() if line.startswith(name))
+                turn.world.compare(f"the age of {name} in {shown}", any(f"{age + late}s" in shown for late in (-1, 0, 1)), True)
+
+            host = turn.site.hosts[-1]
+            with turn.world.fault("host", None):
+                await host.ask("PUT", "/v1/agent/service/register", json.dumps({"Name": "slow", "Check": {"TTL": "40s"}}))
+                await asyncio.sleep(2)
+                stepping = turn.world.simulator.spawn(faults.step_clock(turn, turn.site if are_all else host, seconds))
+                await asyncio.sleep(33)
+                await compare_line("slow", "OnPurpose", 35)
+                await asyncio.sleep(15)
+                await compare_line("slow", "Wrong", 50)
+                await host.ask("PUT", "/v1/agent/service/deregister/slow")
+                await stepping
+
+        for seconds, are_all in itertools.product((DAY, -DAY), (True, False)):
+            with self.subTest(seconds=seconds, are_all=are_all):
+                self.assert_script_holds(script, 60, hosts=2)
+
+    def test_a_ttl_keeps_its_length_when_the_clock_steps_by_a_day_and_ends_with_a_boot(self):
+        async def script(turn):
+            async def compare(status):
+                turn.world.compare("the check", (await host.read("/v1/agent/checks"))["service:beat"]["Status"], status)
+
+            host = turn.site.hosts[-1]
+            with turn.world.fault("host", None), faults.host_fault(turn.world, [host]):
+                await host.ask("PUT", "/v1/agent/service/register", json.dumps({"Name": "beat", "Check": {"TTL": "30s", "Status": "passing"}}))
+                await asyncio.sleep(5)
+                if agent == "is stopped":
+                    await host.stop_agent(leaves=False)
+                elif agent == "boots":
+                    host.power_off()
+                stepping = turn.world.simulator.spawn(faults.step_clock(turn, host, seconds))
+                await asyncio.sleep(2)
+                if agent != "runs":
+                    host.power_on()
+                await asyncio.sleep(20)
+                await compare("critical" if agent == "boots" else "passing")
+                await asyncio.sleep(5)
+                await compare("critical")
+                await host.ask("PUT", "/v1/agent/service/deregister/beat")
+                await stepping
+
+        for seconds, agent in itertools.product((DAY, -DAY), ("runs", "is stopped", "boots")):
+            with self.subTest(seconds=seconds, agent=agent):
+                self.assert_script_holds(script, 40, hosts=2)
+
+    def test_a_saved_catalog_still_holds_a_lost_instance_after_the_clock_has_stepped_by_a_day(self):
+        async def script(turn):
+            _, lost, host = turn.site.hosts
+            lost.quiet_services.append(("only", 9999, turn.world.simulator.add_receiver(lambda *_: None)))
+            lost.apply()
+            await lost.ask("PUT", "/v1/agent/service/register", json.dumps({"Name": "only", "Port": 9999}))
+            await asyncio.sleep(15)
+            with turn.world.fault("host", None), faults.host_fault(turn.world, [lost, host]):
+                if boots:
+                    host.power_off()
+                else:
+                    await host.stop_agent(leaves=False)
+                lost.kill_agent()
+                stepping = turn.world.simulator.spawn(faults.step_clock(turn, host, seconds))
+                await asyncio.sleep(20)
+                host.power_on()
+                await asyncio.sleep(10)
+                turn.world.compare("the held instances", len(await host.read("/v1/health/service/only")), 1)
+                lost.start_agent()
+                await asyncio.sleep(5)
+                await stepping
+
+        for seconds, boots in itertools.product((DAY, -DAY), (False, True)):
+            with self.subTest(seconds=seconds, boots=boots):
+                self.assert_script_holds(script, 40)
 
     def test_a_host_that_follows_what_it_asks_for_has_its_virtual_names_after_a_reboot_without_the_core(self):
         async def script(turn):

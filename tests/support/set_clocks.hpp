@@ -18,10 +18,11 @@ public:
     }
     [[nodiscard]] std::chrono::nanoseconds since_boot() const override { return running; }
     [[nodiscard]] std::chrono::nanoseconds thread_time() const override { return {}; }
-    [[nodiscard]] std::string boot_id() const override { return "first/1"; }
+    [[nodiscard]] std::string boot_id() const override { return boot; }
 
     std::chrono::milliseconds running{0};  // since the boot, which was at noon
     std::chrono::milliseconds error{0};    // of the time of day
+    std::string boot = "first/1";
 };
 
 }  // namespace agent

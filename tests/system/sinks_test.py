@@ -324,6 +324,25 @@ class Nginx(SinkTest):
         self.expect_answers(first, second)
         self.expect_state("live")
 
+    def test_an_agent_whose_clock_has_stepped_by_a_day_knows_that_nginx_has_read_the_file(self):
+        library = self.folder / "clock.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, ROOT / "tests/system/wrong_clock.c"], check=True)
+        reloads = self.folder / "reloads"
+        self.agent.stop()
+        self.start_agent(self.sink_table(reload=f"echo >> {reloads}; kill -HUP $(cat {self.folder}/pid)"))
+        first, = self.instances(1)
+        self.register(first)
+        self.expect_answers(first)
+        self.expect_state("live")
+        before = reloads.read_text()
+
+        for ahead in -86400, 86400:
+            self.agent.terminate()
+            self.agent.env.update({"LD_PRELOAD": str(library), "CLOCK_AHEAD": str(ahead)})
+            self.agent.start()
+            self.expect_state("live")
+            self.assertEqual(reloads.read_text(), before)
+
     def test_without_a_pid_file_the_state_is_only_written(self):
         self.agent.stop()
         self.start_agent(self.sink_table(pid_file=False))

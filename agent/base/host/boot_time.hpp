@@ -38,8 +38,12 @@ struct BootStamp {
     bool operator==(const BootStamp&) const = default;
 };
 
-// It reads files of /proc, so a frequent caller keeps the id and uses boot_time().
-inline BootStamp boot_stamp(const Clocks& clocks) { return {clocks.boot_id(), boot_time(clocks)}; }
+// It reads files of /proc, so a frequent caller keeps the id and uses boot_time(). The id is that
+// of the kernel's boot, because the clock runs on when a container restarts.
+inline BootStamp boot_stamp(const Clocks& clocks) {
+    const auto id = clocks.boot_id();
+    return {id.substr(0, id.find('/')), boot_time(clocks)};
+}
 
 // The stored form is "<milliseconds>@<boot id>". Any other text is read as an unknown moment.
 std::string to_string(const BootStamp& stamp);

@@ -27,7 +27,7 @@ inline constexpr std::size_t check_bytes_max = 4U << 10U;        // as JSON, wit
 inline constexpr std::size_t output_bytes_published_max = 4096;  // of one check
 inline constexpr std::size_t output_bytes_kept_max = 1U << 20U;  // of one check, on its own agent
 
-enum class Health { passing, warning, critical };  // in order of severity
+enum class Health : std::uint8_t { passing, warning, critical };  // in order of severity
 
 std::string_view format(Health health);  // "passing", "warning", "critical"
 std::optional<Health> parse_health(std::string_view text);

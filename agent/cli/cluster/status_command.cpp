@@ -1,3 +1,4 @@
+#include "agent/base/net/decimal.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/api_watch.hpp"
@@ -83,8 +84,12 @@ int print_status(const Console& console, const StatusOptions& options) {
     constexpr int not_found = 404;
     if (auto* failure = std::get_if<ApiFailure>(&reply); failure && failure->status == not_found)
         failure->message += "\nWith an earlier release, use 'roster services'.";
+    auto timed = console;  // This host's clock may be wrong.
+    if (const auto* header = std::get_if<net::HttpReply>(&reply))
+        if (const auto now_ms = net::parse_decimal(header->find("X-Roster-Now")))
+            timed.clock_ms = [now_ms] { return *now_ms; };
     const auto read =
-        read_object(reply, [&](const JsonReader& in) { return read_overview(console, in); });
+        read_object(reply, [&](const JsonReader& in) { return read_overview(timed, in); });
     if (const auto* failure = std::get_if<ApiFailure>(&read))
         return complain(console, "status", *failure);
     const auto& overview = std::get<Overview>(read);

@@ -47,7 +47,9 @@ void AgentlessDrains::apply(InstanceView& instance, bool is_changed) {
     instance.is_drain_assumed = drain && !is_only_in_list;
     record.drain = std::move(drain);
     instance.replace(record);
-    if (host != hosts_.end()) instance.since_ms = host->second.modified_ms;
+    if (host == hosts_.end()) return;
+    instance.since_ms = host->second.modified_ms;
+    instance.changed_at = {};
 }
 
 void AgentlessDrains::assume_without_node(InstanceView& instance, bool has_node) {

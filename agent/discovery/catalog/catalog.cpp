@@ -255,10 +255,9 @@ void Catalog::subscribe_to_all_sites(CatalogSubscriber subscriber) {
     state_->subscribers_of_all_sites.push_back(std::move(subscriber));
 }
 
-std::shared_ptr<const Publication> Catalog::restore(const SavedCatalog& saved,
-                                                    std::int64_t now_ms) {
+std::shared_ptr<const Publication> Catalog::restore(const SavedCatalog& saved) {
     if (state_->chosen) state_->chosen->restore(saved);
-    return state_->views.restore(saved, state_->tree.restore(saved, now_ms), State::Clock::now());
+    return state_->views.restore(saved, state_->tree.restore(saved), State::Clock::now());
 }
 
 void Catalog::save(SavedCatalog& to) const {

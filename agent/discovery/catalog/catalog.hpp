@@ -38,7 +38,7 @@ public:
     Catalog& operator=(const Catalog&) = delete;
 
     // See CatalogTree. The publication has all sites.
-    std::shared_ptr<const Publication> restore(const SavedCatalog& saved, std::int64_t now_ms);
+    std::shared_ptr<const Publication> restore(const SavedCatalog& saved);
     void save(SavedCatalog& to) const;
     // Call it before start(). `subscriber` gets every publication, in index order, on the agent
     // thread. It must not write to coord.

@@ -1,5 +1,6 @@
 #include "agent/discovery/catalog/catalog_keeper.hpp"
 
+#include "agent/base/host/saved_time.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
 
@@ -48,7 +49,8 @@ std::optional<SavedCatalog> CatalogKeeper::load() const {
     std::string why = "the agent stopped while reading this file at its last start";
     if (!missing) {
         auto read = decode_catalog(read_octets(reading_));
-        if (read.value && read.value->ensemble == options_.ensemble) return std::move(read.value);
+        if (read.value && read.value->ensemble == options_.ensemble)
+            return with_age(std::move(*read.value));
         why = read.value ? "it belongs to another ensemble: " + read.value->ensemble : read.error;
     }
     const auto aside = options_.file.string() + ".refused";
@@ -60,6 +62,15 @@ std::optional<SavedCatalog> CatalogKeeper::load() const {
                                 aside,
                                 why);
     return std::nullopt;
+}
+
+SavedCatalog CatalogKeeper::with_age(SavedCatalog catalog) const {
+    const auto now = host::time_to_save(options_.clocks);
+    const host::SavedTime saved{catalog.saved_ms, host::last_written(reading_).stamp};
+    catalog.age_min = catalog.likely_age = saved.age_at(now);
+    if (saved.is_of_earlier_boot(now))
+        catalog.likely_age = std::max(catalog.age_min, host::SavedTime{saved.day_ms}.age_at(now));
+    return catalog;
 }
 
 void CatalogKeeper::confirm() const {
@@ -83,7 +94,7 @@ void CatalogKeeper::stop() {
 
 void CatalogKeeper::save() {
     has_changed_ = false;
-    disk_.post([this, encode = options_.collect(), saved_ms = options_.clock_ms()]() mutable {
+    disk_.post([this, encode = options_.collect(), saved_ms = options_.clocks.wall_ms()]() mutable {
         auto catalog = encode();
         catalog.ensemble = options_.ensemble;
         catalog.saved_ms = saved_ms;
@@ -97,6 +108,7 @@ void CatalogKeeper::write(SavedCatalog catalog) {
         coord::replace_file_in_pieces(options_.file, [&](coord::File& file) {
             encode(catalog, [&](auto offset, auto octets) { file.write_at(offset, octets); });
         });
+        host::stamp_file(options_.file, host::boot_stamp(options_.clocks));
         fault_.clear();
     } catch (const std::runtime_error& unwritable) {
         fault_.raise(

@@ -8,6 +8,7 @@
 //          agent stops, only a complete catalog replaces the saved one.
 // Fails:   an unusable file is set aside and logged. A failed write is logged.
 
+#include "agent/base/host/clocks.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "coord/base/executor.hpp"
@@ -18,7 +19,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <optional>
@@ -28,8 +28,8 @@ namespace agent::catalog {
 
 struct CatalogKeeperOptions {
     std::filesystem::path file;
-    std::string ensemble;                    // a catalog of any other is ignored
-    std::function<std::int64_t()> clock_ms;  // milliseconds since 1970
+    std::string ensemble;  // a catalog of any other is ignored
+    const host::Clocks& clocks;
     // Called on the agent's thread. The returned function builds the catalog on the disk thread.
     std::function<std::function<SavedCatalog()>()> collect;
 };
@@ -51,6 +51,7 @@ public:
 private:
     void save();
     void write(SavedCatalog catalog);
+    [[nodiscard]] SavedCatalog with_age(SavedCatalog catalog) const;
 
     coord::Executor& disk_;
     const CatalogKeeperOptions options_;

@@ -85,6 +85,11 @@ void note_start(InstanceView& now, const InstanceView& before) {
     now.set(Reason::starting, std::ranges::any_of(checks, starts_anew));
 }
 
+void keep_time(InstanceView& now, const InstanceView& before) {
+    now.since_ms = before.since_ms;
+    now.changed_at = before.changed_at;
+}
+
 Parsed<NodeView> read_node_view(const std::string& name, const coord::CachedZnode& znode) {
     auto read = decode_node(znode.data);
     if (!read.value) return {std::nullopt, std::move(read.error)};
@@ -182,6 +187,11 @@ void CatalogTree::forget_service(const std::string& name, coord::Zxid zxid) {
     if (!gone.view) return;
     for (const auto& instance : gone.view->instances)
         gone.changes.try_emplace(std::string(instance.record.znode()));
+}
+
+void CatalogTree::release(const std::string& service) {
+    withheld_.erase(service);
+    if (changed_services_.contains(service)) services_.at(service).was_withheld = true;
 }
 
 void CatalogTree::assume(std::shared_ptr<const ServiceView> view) {
@@ -336,8 +346,7 @@ bool CatalogTree::has_room(const std::string& service, std::size_t size, std::si
 
 // ---- a saved catalog
 
-std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& saved,
-                                                        std::int64_t now_ms) {
+std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& saved) {
     assert(!synced_ && services_.empty() && nodes_.entries().empty());
     auto publication = std::make_shared<Publication>();
     for (const auto& node : saved.nodes) {
@@ -365,9 +374,8 @@ std::shared_ptr<const Publication> CatalogTree::restore(const SavedCatalog& save
     published_index_.set(index_);
     synced_ = restored_ = publication->synced = true;
     publication->directory = directory_;
-    publication->age =
-        std::chrono::milliseconds(std::max(now_ms - saved.saved_ms, std::int64_t{0}));
-    is_outdated_ = publication->age > options_.guard.hold_max;
+    publication->age = saved.likely_age;
+    is_outdated_ = saved.age_min > options_.guard.hold_max;
     return publication;
 }
 
@@ -465,6 +473,7 @@ void CatalogTree::settled(coord::Zxid zxid,
     publication->nodes = std::move(nodes);
     exact_ = exact && !guard_.is_holding() && !floor_.tests().is_holding();
     is_outdated_ = was_restored_ = false;
+    is_catching_up_ = is_catching_up_ && !(exact && connected_);
     publish(std::move(publication));
 }
 
@@ -519,7 +528,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
             continue;
         }
         // Every write changes the znode's time, but only a new state counts.
-        if (change->state() == instance->state()) change->since_ms = instance->since_ms;
+        if (change->state() == instance->state()) keep_time(*change, *instance);
         note_start(*change, *instance);
     }
     for (auto& [znode, change] : service.changes) {
@@ -532,8 +541,11 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     }
     service.changes.clear();
 
+    date(edit.comes, service, now);
     auto living = before.changed(edit.goes, std::move(edit.comes));
     auto listed = take_listed(name, before, living);
+    date(listed, service, now);
+    service.was_withheld = false;
     service.has_listed = !listed.empty();
     if (service.has_listed) living = living.changed({}, std::move(listed));
     auto held = guard_.apply(name, living, before, keep_lost(service, std::move(gone)), now);
@@ -601,7 +613,7 @@ std::vector<InstanceView> CatalogTree::take_listed(const std::string& name,
         attach_node(instance);
         for (const auto& same : before.with_id(instance.record.node(), instance.record.id()))
             if (ListedInstances::is_listed(same) && same.state() == instance.state())
-                instance.since_ms = same.since_ms;
+                keep_time(instance, same);
         count_in(name, instance);
         taken.push_back(std::move(instance));
     }
@@ -622,9 +634,28 @@ InstanceView CatalogTree::renewed(InstanceView instance) {
     const bool is_node_changed = changed_nodes_.contains(instance.record.node());
     const auto state = instance.state();
     attach_node(instance);
-    if (is_node_changed && state != instance.state() && instance.node)
+    if (is_node_changed && state != instance.state() && instance.node) {
         instance.since_ms = instance.node->modified_ms;
+        instance.changed_at = {};
+    }
     return instance;
+}
+
+// A change that a watch has just reported happened now, whatever the clock of its server says.
+void CatalogTree::date(std::vector<InstanceView>& instances,
+                       const Service& service,
+                       Guard::TimePoint now) const {
+    const Now at{std::chrono::ceil<std::chrono::milliseconds>(now), options_.clock_ms()};
+    const bool is_current = !is_catching_up_ && !service.was_withheld;
+    for (auto& instance : instances) {
+        if (instance.changed_at != CoarseTime()) continue;
+        const auto node = instance.record.node();
+        const bool is_news =
+            is_current && (instance.modify_index > to_index(read_at_) ||
+                           changed_nodes_.contains(node) || changed_drains_.contains(node));
+        instance.changed_at =
+            std::chrono::ceil<CoarseTicks>(is_news ? at.steady : at.estimate(instance.since_ms));
+    }
 }
 
 void CatalogTree::attach_node(InstanceView& instance) {
@@ -661,6 +692,7 @@ std::optional<Guard::TimePoint> CatalogTree::next_change() const {
 
 void CatalogTree::set_connected(bool connected) {
     if (std::exchange(connected_, connected) == connected) return;
+    is_catching_up_ = is_catching_up_ || !connected;
     // Publishes no changes: those reported so far might not be a consistent step yet.
     publish(std::make_shared<Publication>());
 }

@@ -69,7 +69,7 @@ public:
     void on_node_named(std::function<void(const std::string& node)> told);  // by an instance
     // Changes of the service are not published between these two.
     void withhold(const std::string& service) { withheld_.insert(service); }
-    void release(const std::string& service) { withheld_.erase(service); }
+    void release(const std::string& service);
     // Takes a server's view of a withheld service. The guard gets those of its instances that turn out
     // to be lost.
     void assume(std::shared_ptr<const ServiceView> view);
@@ -83,7 +83,7 @@ public:
 
     // Answers from a saved catalog until the first settled(). Call it before everything else.
     // Subscribers do not get the returned publication.
-    std::shared_ptr<const Publication> restore(const SavedCatalog& saved, std::int64_t now_ms);
+    std::shared_ptr<const Publication> restore(const SavedCatalog& saved);
     void save(SavedCatalog& to) const;  // as published last
 
     [[nodiscard]] const CatalogOptions& options() const { return options_; }
@@ -115,6 +115,7 @@ private:
         bool is_registered = false;  // if not, it disappears with its last held instance
         bool is_dropped = false;     // its instances go, but are not lost
         bool has_listed = false;     // in the view
+        bool was_withheld = false;   // since its last view, so its changes may be old
         // Differences from the view, by znode name; null for a removed instance.
         Names<std::optional<InstanceView>> changes;
         std::set<std::string, std::less<>> changed_nodes;  // of its instances
@@ -154,6 +155,8 @@ private:
     std::vector<InstanceView>
     take_listed(const std::string& name, const Instances& before, const Instances& registered);
     [[nodiscard]] InstanceView renewed(InstanceView instance);
+    void
+    date(std::vector<InstanceView>& instances, const Service& service, Guard::TimePoint now) const;
     void attach_node(InstanceView& instance);
     [[nodiscard]] registry::Drained list_drains(const std::string& node) const;
     void change_drains(const std::string& node, CatalogIndex at);
@@ -164,8 +167,9 @@ private:
     std::vector<CatalogSubscriber> subscribers_;
     bool connected_ = false;
     bool synced_ = false;
-    bool restored_ = false;     // no full read has confirmed the saved catalog yet
-    bool is_outdated_ = false;  // the saved catalog is too old to hold its missing instances
+    bool is_catching_up_ = true;  // after a start or a lost connection, so changes may be old
+    bool restored_ = false;       // no full read has confirmed the saved catalog yet
+    bool is_outdated_ = false;    // the saved catalog is too old to hold its missing instances
     std::set<std::string> unconfirmed_;  // saved services that the first read has not found yet
     // By service and znode: instances that come soon, with the index of their znodes.
     std::map<std::pair<std::string, std::string>, CatalogIndex> awaited_;

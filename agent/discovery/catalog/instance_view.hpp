@@ -6,6 +6,7 @@
 // Thread:  any: a published view never changes.
 
 #include "agent/base/model/catalog_index.hpp"
+#include "agent/base/model/now.hpp"
 #include "agent/base/model/packed_record.hpp"
 #include "agent/base/model/service.hpp"
 
@@ -67,7 +68,7 @@ public:
     [[nodiscard]] bool is_healthy() const { return health() != Health::critical; }
     // It is healthy and its host is there, so it can take the clients of another instance.
     [[nodiscard]] bool counts_as_capacity() const { return is_healthy() && !is_held(); }
-    // It is in some host's answers, or a fallback may put it there at any moment.
+    // Its program may be running, and a fallback may put it into the answers at any moment.
     [[nodiscard]] bool may_get_clients() const { return !is_drained() && !has(Reason::stopped); }
     // It is critical, and not on purpose.
     [[nodiscard]] bool is_failing() const { return !is_healthy() && !is_drained(); }
@@ -108,7 +109,10 @@ public:
     // When its state last changed, in milliseconds since 1970. If that was before this agent started:
     // when the znode was last written.
     std::int64_t since_ms;
-    bool is_drain_assumed = false;  // It has the drain only until its host's agent is known.
+    // The same moment on this host's steady clock, which decides all waits. It is zero for an instance
+    // of another site, of a saved catalog, or of another agent's catalog.
+    CoarseTime changed_at;
+    bool is_drain_assumed : 1 = false;  // It has the drain only until its host's agent is known.
 
 private:
     [[nodiscard]] bool has(Reason reason) const {
@@ -116,11 +120,11 @@ private:
     }
     void read_settings();
 
-    std::uint8_t reasons_ = 0;  // a bit for each Reason
-    Hold hold_ = Hold::none;
+    Hold hold_ : 2 = Hold::none;
     bool has_settings_ : 1 = false;
     bool has_priority_ : 1 = false;
     bool fails_open_ : 1 = false;
+    std::uint8_t reasons_ = 0;  // a bit for each Reason
     std::uint16_t priority_ = 1;
 };
 

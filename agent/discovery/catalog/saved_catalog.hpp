@@ -9,6 +9,7 @@
 
 #include "agent/discovery/catalog/views.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -36,6 +37,10 @@ struct SavedCatalog {
     std::shared_ptr<const sites::Sites> sites = {};
     std::vector<std::shared_ptr<const ServiceView>> remote = {};  // whole views, by name
     std::shared_ptr<const NameList> remote_directory = {};        // as `directory`
+    // CatalogKeeper sets these when it loads the file. They differ only after a boot, when the time
+    // of day gives the likely age.
+    std::chrono::milliseconds age_min{0};
+    std::chrono::milliseconds likely_age{0};
 };
 
 // Returns these services and nodes, and the nodes of their instances. Held instances look as if they

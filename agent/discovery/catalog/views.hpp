@@ -111,6 +111,8 @@ struct CatalogOptions {
     std::string node = {};     // of this agent; it decides when a site that stood in leaves answers
     // Tests held instances, and outlives the catalog. Null: none of them accepts a connection.
     host::Prober* prober = nullptr;
+    // The core's time of day. It dates the changes that this agent has not seen happen.
+    std::function<std::int64_t()> clock_ms = [] { return std::int64_t{0}; };
 };
 
 }  // namespace agent::catalog

@@ -98,6 +98,7 @@ InstanceView with_failed_check(InstanceView instance, const char* why) {
     instance.set(catalog::Reason::failed);
     instance.set(catalog::Reason::kept, false);
     instance.since_ms = 0;
+    instance.changed_at = {};
     return instance;
 }
 

@@ -102,6 +102,7 @@ void OutageWatch::read_own() {
             keep_first_lines(record->checks);
             view.emplace(PackedRecord(*record));
             view->since_ms = options_.clocks.wall_ms();
+            view->changed_at = std::chrono::ceil<CoarseTicks>(steady_now());
             view->attach(node);
         }
         options_.answers.set_own(service, id, std::move(view));

@@ -50,6 +50,8 @@ struct Expectation {
     // its records look like root's of 0.5.0.
     bool is_commanded_by_right = false;
     bool is_declared_by_right = false;
+    // The master clears `lost_ms` when that is over. One of release 0.5.0 leaves it to the readers.
+    bool is_loss_timed = false;
 
     // Whether nobody knows who has declared the number, so that every user's definition may lower it.
     [[nodiscard]] bool is_unclaimed() const {
@@ -70,7 +72,7 @@ struct Expectation {
     }
     [[nodiscard]] bool has_recent_loss(std::int64_t now_ms) const {
         const std::chrono::milliseconds age(now_ms - lost_ms);
-        return lost_ms != 0 && age < lost_instances_count_for;
+        return lost_ms != 0 && (is_loss_timed || age < lost_instances_count_for);
     }
     // Without a number, a service has several instances for a while after it has lost all but one.
     [[nodiscard]] std::uint16_t number_for_gate(std::int64_t now_ms) const {
@@ -105,6 +107,7 @@ constexpr auto fields_of(const Expectation*) {
         Field{&Expectation::is_shared, {.znode = "shared"}, {.optional = true}},
         Field{&Expectation::is_commanded_by_right, {.znode = "commandedByRight"}},
         Field{&Expectation::is_declared_by_right, {.znode = "declaredByRight"}},
+        Field{&Expectation::is_loss_timed, {.znode = "lossTimed"}, {.optional = true}},
     };
 }
 

@@ -27,12 +27,12 @@ Parsed<HostFailures> decode_failures(std::string_view host, std::string_view jso
     return read;
 }
 
-void RecentFailures::add(const std::string& service, Failure failure, std::int64_t now_ms) {
+void RecentFailures::add(const std::string& service, Failure failure, SteadyTime now) {
     failure.why = valid_utf8(failure.why, failure_bytes_max);
     const auto bytes = encode(HostFailures{.services = {{service, failure}}}).size();
-    entries_.push_back({service, std::move(failure), now_ms, bytes});
+    entries_.push_back({service, std::move(failure), now, bytes});
     bytes_ += bytes;
-    while (bytes_ > bytes_max || now_ms - entries_.front().at_ms > failures_kept.count()) {
+    while (bytes_ > bytes_max || now - entries_.front().at > failures_kept) {
         bytes_ -= entries_.front().bytes;
         entries_.pop_front();
     }
@@ -53,8 +53,8 @@ FailureReports::FailureReports(coord::Client& client, std::string_view node)
           [this](const auto&) { return std::optional(encode(recent_.list())); },
           [](const auto&) {}) {}
 
-void FailureReports::add(const std::string& service, Failure failure, std::int64_t now_ms) {
-    recent_.add(service, std::move(failure), now_ms);
+void FailureReports::add(const std::string& service, Failure failure) {
+    recent_.add(service, std::move(failure), steady_now());
     writer_.changed(path_);
 }
 

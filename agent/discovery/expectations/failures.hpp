@@ -10,6 +10,7 @@
 // Fails:   decoding returns an error message for a malformed list.
 
 #include "agent/base/model/fields.hpp"
+#include "agent/base/model/now.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/reconciler.hpp"
 
@@ -57,14 +58,14 @@ class RecentFailures {
 public:
     static constexpr std::size_t bytes_max = 768U << 10U;  // as JSON
 
-    void add(const std::string& service, Failure failure, std::int64_t now_ms);
+    void add(const std::string& service, Failure failure, SteadyTime now);
     [[nodiscard]] HostFailures list() const;
 
 private:
     struct Entry {
         std::string service;
         Failure failure;
-        std::int64_t at_ms = 0;
+        SteadyTime at;
         std::size_t bytes = 0;
     };
     std::deque<Entry> entries_;  // the oldest first
@@ -75,7 +76,7 @@ class FailureReports {
 public:
     FailureReports(coord::Client& client, std::string_view node);
 
-    void add(const std::string& service, Failure failure, std::int64_t now_ms);
+    void add(const std::string& service, Failure failure);
     void on_session_state(coord::SessionState state) { writer_.on_session_state(state); }
     void stop() { writer_.stop(); }
 

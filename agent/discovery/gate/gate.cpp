@@ -259,7 +259,8 @@ struct Gate::State {
             [&expected](const auto& name) { return (*expected)[name]; },
             options.clock_ms(),
             request.settling,
-            list_unreached(catalog.list_nodes())};
+            list_unreached(catalog.list_nodes()),
+            steady_now()};
         Verdict verdict{Answer::wait,
                         request.find_obstacle ? request.find_obstacle(reading->held) : ""};
         if (verdict.why.empty()) verdict = judge(host, permit, situation);

@@ -9,11 +9,10 @@ namespace agent::gate {
 
 bool has_come_back(const catalog::ServiceView* service,
                    const std::string& instance,
-                   std::int64_t now_ms) {
+                   SteadyTime now) {
     if (service == nullptr) return false;
     return std::ranges::any_of(service->instances, [&](const catalog::InstanceView& one) {
-        const std::chrono::milliseconds age(now_ms - one.since_ms);
-        return one.counts_as_capacity() && std::chrono::abs(age) >= restart_proves_in &&
+        return one.counts_as_capacity() && age_at(one.changed_at, now) >= restart_proves_in &&
                instance_name(one.record.id(), one.record.node()) == instance;
     });
 }
@@ -21,10 +20,11 @@ bool has_come_back(const catalog::ServiceView* service,
 std::vector<std::string> find_earlier_restarts(const Restart& restart,
                                                const AllPermits& held,
                                                const catalog::ServiceView* service,
-                                               std::int64_t now_ms) {
+                                               std::int64_t now_ms,
+                                               SteadyTime now) {
     std::set<std::string> earlier;
     for (const auto& instance : restart.earlier)
-        if (!has_come_back(service, instance, now_ms)) earlier.insert(instance);
+        if (!has_come_back(service, instance, now)) earlier.insert(instance);
     for (const auto& host : held) {
         for (const auto& permit : host->permits) {
             if (permit.work != Work::restart || permit.why != restart.change ||

@@ -33,12 +33,13 @@ struct Restart {
 // Whether the instance has served for restart_proves_in. `service` may be null.
 bool has_come_back(const catalog::ServiceView* service,
                    const std::string& instance,
-                   std::int64_t now_ms);
+                   SteadyTime now);
 
 // Returns the other instances that have begun to restart for the same change, and are not back.
 std::vector<std::string> find_earlier_restarts(const Restart& restart,
                                                const AllPermits& held,
                                                const catalog::ServiceView* service,
-                                               std::int64_t now_ms);
+                                               std::int64_t now_ms,
+                                               SteadyTime now);
 
 }  // namespace agent::gate

@@ -146,8 +146,8 @@ private:
             if (!is_other(place) || !instance.counts_as_capacity() || out.contains(place) ||
                 out.contains({place.first, ""}) || whole_hosts_.contains(place.first))
                 continue;
-            const auto age_ms = std::abs(situation_.now_ms - instance.since_ms);
-            ++(age_ms < situation_.settling.count() ? rest.settling : rest.staying);
+            const auto age = age_at(instance.changed_at, situation_.steady);
+            ++(age < situation_.settling ? rest.settling : rest.staying);
             if (!situation_.unreached.empty()) ++rest.left_on[std::string(place.first)];
         }
         // An instance may be deregistered while it restarts.

@@ -46,6 +46,7 @@ struct Situation {
     // An instance counts as staying once it has served this long.
     std::chrono::milliseconds settling{};
     UnreachedByClient unreached = {};
+    SteadyTime steady = {};  // now
 };
 
 // After this time, a single host that cannot reach instances holds up only drains.

@@ -73,7 +73,9 @@ std::string encode(const SavedCheck& saved) {
     out.put("type", check.tag.empty() ? format(check.kind) : tag_type);
     put_status(out, saved.check.status, output_bytes_published_max);
     out.put("source", format(saved.check.definition.source));
-    if (saved.ttl_since_ms != 0) out.put("ttlSinceMs", saved.ttl_since_ms);
+    const auto& [day_ms, stamp] = saved.reported;
+    if (day_ms != 0) out.put("ttlSinceMs", day_ms);
+    if (!stamp.boot_id.empty()) out.put("ttlSinceBoot", to_string(stamp));
     return out.finish();
 }
 
@@ -112,9 +114,10 @@ Parsed<SavedCheck> decode_check(std::string_view json) {
     else if (!parse_check_kind(in.text("type")))
         in.wrong("type", "a kind of check");
     check.definition.source = read_source(in);  // CheckRunner applies the current rules.
-    const auto ttl_since_ms = in.number("ttlSinceMs");
+    host::SavedTime reported{in.number("ttlSinceMs"),
+                             host::parse_boot_stamp(in.text("ttlSinceBoot"))};
     if (!error.empty()) return {{}, error};
-    return {SavedCheck{std::move(check), ttl_since_ms}, {}};
+    return {SavedCheck{std::move(check), std::move(reported)}, {}};
 }
 
 }  // namespace agent::registry

@@ -6,6 +6,7 @@
 // Holds:   what was encoded is decoded as it was, and so are the lines of earlier releases.
 // Fails:   an error text for a line that makes no sense: see Parsed.
 
+#include "agent/base/host/saved_time.hpp"
 #include "agent/base/model/packed.hpp"
 #include "agent/base/model/service.hpp"
 
@@ -59,7 +60,7 @@ struct SavedService {
 
 struct SavedCheck {
     Check check;
-    std::int64_t ttl_since_ms = 0;  // when a TTL check was last reported; 0: it is none
+    host::SavedTime reported = {};  // when a TTL check was last reported; zero for other checks
 };
 
 std::string encode(const LocalService& service, const std::optional<Drain>& drain);

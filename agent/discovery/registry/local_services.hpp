@@ -79,6 +79,8 @@ public:
                   std::size_t checks_max,
                   Outputs outputs = Outputs::first_lines);
 
+    // It measures the time to live of checks.
+    void set_boot_clock(std::function<host::BootStamp()> clock) { boot_clock_ = std::move(clock); }
     // Limits the paths of all services together. Those that are registered already stay.
     void set_room(coord::EphemeralRoom room) { room_ = room; }
     [[nodiscard]] bool fits_room() const { return room_.holds(services_.size(), path_bytes_); }
@@ -230,8 +232,9 @@ private:
     LocalChecks checks_;
     // By check id: the status in znode and file, if the current one is newer.
     std::map<std::string, CheckStatus> published_;
-    std::size_t output_bytes_ = 0;                   // of current and published outputs
-    std::map<std::string, std::int64_t> ttl_since_;  // by check id, in milliseconds since 1970
+    std::size_t output_bytes_ = 0;                      // of current and published outputs
+    std::map<std::string, host::SavedTime> ttl_since_;  // by check id
+    std::function<host::BootStamp()> boot_clock_ = [] { return host::BootStamp(); };
     PackedMap<std::vector<std::string>> checks_of_;  // check ids; of the node under ""
     std::map<std::string, Usage> usage_;             // by user
     std::set<std::string> outdated_;                 // outdated lines found by restore()

@@ -95,18 +95,19 @@ void Registrations::restart_ttl(const CheckDefinition& check, std::int64_t now_m
         ttl_since_.erase(check.id);
         return;
     }
-    ttl_since_[check.id] = now_ms;
+    ttl_since_[check.id] = {now_ms, boot_clock_()};
     changes_.keys.insert(to_key(check_key, check.id));
 }
 
-// The clock may have been set back in the meantime.
+// A report from before the boot says nothing about the program that runs now.
 std::chrono::milliseconds Registrations::ttl_left(const std::string& check_id,
                                                   std::int64_t now_ms) const {
     const auto ttl = checks_.at(check_id).definition.ttl;
     const auto since = ttl_since_.find(check_id);
-    if (since == ttl_since_.end() || since->second > now_ms) return ttl;
-    const std::chrono::milliseconds passed(now_ms - since->second);
-    return passed < ttl ? ttl - passed : std::chrono::milliseconds(0);
+    if (since == ttl_since_.end()) return ttl;
+    const host::SavedTime now{now_ms, boot_clock_()};
+    if (since->second.is_of_earlier_boot(now)) return {};
+    return ttl - std::min(since->second.age_at(now), ttl);
 }
 
 Verdict Registrations::remove_check(const std::string& id) {

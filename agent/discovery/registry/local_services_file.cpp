@@ -106,6 +106,7 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     asio::io_context& io;
     std::filesystem::path path;
     Everything everything;
+    std::function<void()> written;
     std::shared_ptr<coord::File> file;  // a sync may outlast its replacement; null: none yet
     coord::Error failed;                // of the last write; a later line rewrites the file
     std::chrono::steady_clock::time_point failed_at;
@@ -160,6 +161,7 @@ void RegistrationsFile::State::append(const std::string& lines) {
     }
     failed = attempt([&] { file->write_at(bytes, lines); });
     bytes += lines.size();
+    written();
     if (failed) complain();
     is_wasteful = !added && bytes > 2 * bytes_replaced + waste_bytes_min;
     if (is_wasteful) start_syncing();
@@ -185,6 +187,7 @@ void RegistrationsFile::State::put_in_place(Written next) {
     fault.clear();
     file = std::move(next.file);
     bytes = bytes_replaced = next.bytes;
+    written();
 }
 
 void RegistrationsFile::State::complain() {
@@ -238,8 +241,11 @@ coord::Task<void> RegistrationsFile::State::sync_loop() {
 RegistrationsFile::RegistrationsFile(asio::io_context& io,
                                      host::Threads& threads,
                                      std::filesystem::path path,
-                                     Everything everything)
-    : state_(std::make_shared<State>(io, threads, std::move(path), std::move(everything))) {}
+                                     Everything everything,
+                                     std::function<void()> written)
+    : state_(std::make_shared<State>(io, threads, std::move(path), std::move(everything))) {
+    state_->written = std::move(written);
+}
 
 // A pending fdatasync completes on `io`, which still exists.
 RegistrationsFile::~RegistrationsFile() { state_->syncer->join(); }

@@ -46,11 +46,14 @@ public:
     // Passes every current line to `write`, to rewrite the file.
     using Everything = std::function<void(const Write& write)>;
 
-    // With an empty path nothing is stored, and everything succeeds.
-    RegistrationsFile(boost::asio::io_context& io,
-                      host::Threads& threads,
-                      std::filesystem::path path,
-                      Everything everything);
+    // With an empty path nothing is stored, and everything succeeds. `written` is called after each
+    // write.
+    RegistrationsFile(
+        boost::asio::io_context& io,
+        host::Threads& threads,
+        std::filesystem::path path,
+        Everything everything,
+        std::function<void()> written = [] {});
     ~RegistrationsFile();
     RegistrationsFile(const RegistrationsFile&) = delete;
     RegistrationsFile& operator=(const RegistrationsFile&) = delete;

@@ -38,9 +38,9 @@ std::optional<std::string> Registrations::line(const std::string& key) const {
         const auto published = published_.find(id);
         // The status in the znode, so that a restart changes nothing.
         if (published != published_.end()) check->status = published->second;
-        const auto since = ttl_since_.find(id);
-        return encode(SavedCheck{.check = std::move(*check),
-                                 .ttl_since_ms = since == ttl_since_.end() ? 0 : since->second});
+        SavedCheck saved{std::move(*check)};
+        if (ttl_since_.contains(id)) saved.reported = ttl_since_.at(id);
+        return encode(saved);
     }
     if (key.starts_with(leaving_key)) {
         // Release 0.3.0 skips the service of a container. With this line it removes the znode, too.
@@ -117,7 +117,7 @@ std::string Registrations::restore_service(const std::string& key, std::string_v
 std::string Registrations::restore_check(const std::string& key, std::string_view text) {
     auto saved = decode_check(text);
     if (!saved.value) return saved.error;
-    auto& [check, ttl_since_ms] = *saved.value;
+    auto& [check, reported] = *saved.value;
     const auto id = check.definition.id;
     const auto service_id = check.definition.service_id;
     if (key != to_key(check_key, id)) return "it holds another id: " + id;
@@ -126,7 +126,7 @@ std::string Registrations::restore_check(const std::string& key, std::string_vie
         return {};
     }
     attach(check.definition);
-    if (ttl_since_ms > 0) ttl_since_[id] = ttl_since_ms;
+    if (reported.day_ms > 0) ttl_since_[id] = reported;
     output_bytes_ += check.status.output.size();
     checks_.put(id, check);
     changes_.checks.insert(id);

@@ -27,10 +27,9 @@ Registrar::~Registrar() { stop(); }
 void Registrar::start() {
     auto& state = *state_;
     assert(state.owner.here());
-    std::error_code missing;
-    const auto saved = std::filesystem::last_write_time(state.file_path(), missing);
-    if (!missing)
-        state.saved_at = std::chrono::steady_clock::now() - (decltype(saved)::clock::now() - saved);
+    const host::SavedTime now{state.options.clock_ms(), state.options.boot_clock()};
+    state.saved_at =
+        std::chrono::steady_clock::now() - host::last_written(state.file_path()).age_at(now);
     const auto lines = state.file.load();
     state.drained_known = !lines.empty();
     for (const auto& fault : state.registrations.restore(lines))
@@ -142,9 +141,7 @@ void Registrar::report_failure(const std::string& id, std::string why) {
     if (found == services().end()) return;
     const auto& service = found->second;
     if (state_->failing) state_->failing({.service_id = id, .end = why});
-    state_->failures.add(service.definition.name,
-                         {service.registered_ms, std::move(why)},
-                         state_->options.clock_ms());
+    state_->failures.add(service.definition.name, {service.registered_ms, std::move(why)});
 }
 
 coord::Task<Verdict> Registrar::drain(DrainTarget target, std::optional<Drain> drain) {

@@ -56,6 +56,7 @@ struct RegistrarOptions {
     std::function<std::chrono::nanoseconds()> since_boot = [] {
         return std::chrono::steady_clock::now().time_since_epoch();
     };
+    std::function<host::BootStamp()> boot_clock = [] { return host::BootStamp(); };
 };
 
 // An instance, or the node, that is about to fail: by a critical check, or by its deregistration.

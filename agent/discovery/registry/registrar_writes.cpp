@@ -18,7 +18,12 @@ Registrar::State::State(boost::asio::io_context& io,
     : options(std::move(given)),
       client(of_agent),
       registrations(options.node, options.services_max, options.checks_max, options.outputs),
-      file(io, threads, file_path(), [this](const auto& write) { registrations.each_line(write); }),
+      file(
+          io,
+          threads,
+          file_path(),
+          [this](const auto& write) { registrations.each_line(write); },
+          [this] { host::stamp_file(file_path(), options.boot_clock()); }),
       earlier(io, threads, options.data_dir),
       conflict(client, options.node, options.data_dir),
       reconciler(
@@ -69,6 +74,7 @@ Registrar::State::State(boost::asio::io_context& io,
       ending_drains(io, "end drains", {}, [this] { end_unpublished_drains(); }) {
     for (auto* loop : {&telling_checks, &syncing_outputs, &confirming_drains, &ending_drains})
         loop->start_asleep();
+    registrations.set_boot_clock(options.boot_clock);
     if (!options.core_clock_ms) options.core_clock_ms = options.clock_ms;
     add_write_metrics();
     name_taken.set(!conflict.describe().empty());

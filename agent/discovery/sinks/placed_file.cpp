@@ -1,5 +1,6 @@
 #include "agent/discovery/sinks/placed_file.hpp"
 
+#include "agent/base/host/saved_time.hpp"
 #include "coord/base/file.hpp"
 
 #include <cerrno>
@@ -75,7 +76,9 @@ bool PlacedFile::is_first() const {
 }
 
 coord::Fallible PlacedFile::stage(const std::string& content) {
+    const auto now = host::time_to_save().stamp;
     auto written = write_file(candidate_, content, path_);
+    host::stamp_file(candidate_, now);
     if (written.failed()) drop();
     return written;
 }

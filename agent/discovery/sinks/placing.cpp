@@ -1,6 +1,7 @@
 #include "agent/discovery/sinks/placing.hpp"
 
 #include "agent/base/host/command.hpp"
+#include "agent/base/host/saved_time.hpp"
 
 #include <functional>
 #include <utility>
@@ -13,10 +14,7 @@ constexpr std::string_view candidate_mark = "{candidate}";
 
 // A worker has read the file if the file is older.
 bool is_older(const host::Worker& worker, const std::filesystem::path& file) {
-    std::error_code unknown;
-    const auto written_at = std::filesystem::last_write_time(file, unknown);
-    const auto age = std::filesystem::file_time_type::clock::now() - written_at;
-    return !unknown && worker.age && *worker.age > age;
+    return worker.age && *worker.age > host::last_written(file).age_at(host::time_to_save());
 }
 
 }  // namespace

@@ -139,7 +139,7 @@ OpenAlerts::OpenAlerts(const std::vector<Alert>& alerts,
     for (const auto& alert : alerts) open_.push_back({alert, {}});
     for (const auto& finding : findings)
         if (finding.told != 0) adopt(finding, overview);
-    for (auto& [alert, keys, opened] : open_) {
+    for (auto& [alert, keys, opened, ended] : open_) {
         opened = at.now - one_burst;
         if (is_summary(alert) || alert.ended_ms != 0) continue;
         keys = {alert.key};
@@ -215,7 +215,7 @@ void OpenAlerts::review(const overview::Overview& overview,
             due[group_of(*line)].push_back(line);
     }
     for (const auto& [group, lines] : due) open(group, lines, at);
-    for (auto& [alert, keys, opened] : open_)
+    for (auto& [alert, keys, opened, ended] : open_)
         if (is_summary(alert) && !keys.empty())
             alert.hosts = static_cast<std::uint32_t>(keys.size());
 }
@@ -262,10 +262,9 @@ void OpenAlerts::close_ended(Moment at) {
                    (one.alert.is_down && problem->second.down_until <= at.now);
         });
         if (one.keys.empty() && one.alert.ended_ms == 0) one.alert.ended_ms = at.now_ms;
+        if (one.alert.ended_ms != 0) one.ended = std::min(one.ended, at.now);
     }
-    std::erase_if(open_, [&](const Open& one) {
-        return one.alert.ended_ms != 0 && at.now_ms - one.alert.ended_ms > ends_kept.count();
-    });
+    std::erase_if(open_, [&](const Open& one) { return one.ended < at.now - ends_kept; });
 }
 
 // An alert about some instances does not say that the service is down.

@@ -54,6 +54,7 @@ private:
         bulletins::Alert alert;
         std::set<std::string> keys;  // of its problems
         Time opened = {};            // long ago, if an earlier master has opened it
+        Time ended = Time::max();    // or when this master has taken over an ended one
     };
     struct Problem {
         Duration wrong_for{};  // without the times of planned work and starts

@@ -83,10 +83,8 @@ void note_certificates(const HostNotes& notes, Conditions& to) {
 
 // A server that has never saved a backup has begun lately, or has reported an error.
 void note_backup(const HostNotes& notes, Conditions& to) {
-    const auto last = find_metric(notes.metrics, "roster_backup_last_success_timestamp_seconds");
     const auto interval = find_metric(notes.metrics, "roster_backup_interval_seconds");
-    const auto now = static_cast<double>(notes.now_ms) / second_ms;
-    if (last > 0 && interval > 0 && now - last > 2 * interval)
+    if (interval > 0 && notes.backup_age > std::chrono::duration<double>(2 * interval))
         to.emplace(backup_is_late, "it has saved no backup of the core for two intervals");
 }
 

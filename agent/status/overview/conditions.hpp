@@ -11,6 +11,7 @@
 #include "agent/status/overview/host_facts.hpp"
 #include "coord/base/metrics.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -29,6 +30,7 @@ struct HostNotes {
     std::int64_t clock_ahead_ms = 0;          // of the core's clock; negative: behind
     std::vector<coord::Metric> metrics = {};  // for certificates, backups and the core's disk
     std::int64_t now_ms = 0;                  // since 1970
+    std::chrono::milliseconds backup_age{0};  // of the newest one; zero if there is none
 };
 
 // Returns 0 if there is none of this name.

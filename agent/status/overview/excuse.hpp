@@ -32,16 +32,14 @@ struct Excuse {
 };
 
 Excuse excuse_of(const gate::Permit& permit);
-
-// When the start of an instance is over, even if its checks have not passed.
-std::int64_t end_of_start(const catalog::InstanceView& instance);
+// Returns nothing once that time has come.
+std::optional<Excuse> excuse_until(SteadyTime end, Now now, std::string why);
 
 // For an instance that is not well: a permit, a stop or restart of its unit, or its start.
-std::optional<Excuse> find_excuse(const catalog::InstanceView& instance,
-                                  const gate::PlannedWork& planned,
-                                  std::int64_t now_ms);
+std::optional<Excuse>
+find_excuse(const catalog::InstanceView& instance, const gate::PlannedWork& planned, Now now);
 
 // For the instances of a host that was stopped on purpose, and may be rebooting.
-std::optional<Excuse> find_excuse(const bulletins::AbsentHost& host, std::int64_t now_ms);
+std::optional<Excuse> find_excuse(const bulletins::AbsentHost& host, SteadyTime since, Now now);
 
 }  // namespace agent::overview

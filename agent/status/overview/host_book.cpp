@@ -48,11 +48,11 @@ Presence presence_of_absent(const SeenHost* last) {
     return last->is_leaving ? Presence::stopped : Presence::lost;
 }
 
-bool is_over(const HostRecord& record, const SeenHost* last, std::int64_t now_ms) {
+bool is_over(const HostRecord& record, const SeenHost* last, Now now, Ages& ages) {
     if (record.is_sidecar && presence_of_absent(last) != Presence::lost) return true;
     const std::chrono::milliseconds kept =
         record.is_sidecar ? lost_sidecars_kept : absent_hosts_kept;
-    return record.state != Presence::here && now_ms - record.since_ms > kept.count();
+    return record.state != Presence::here && ages.note(record.since_ms, now) > kept;
 }
 
 // Returns nothing if the record needs no change.
@@ -85,7 +85,10 @@ std::map<std::string, std::optional<HostRecord>> review(const HostRecords& known
                                                         const SeenHosts& here,
                                                         const SeenHosts& gone,
                                                         Judged judged,
-                                                        std::int64_t now_ms) {
+                                                        Now now,
+                                                        Ages& ages) {
+    ages.forget_unused();
+    ages.note(now.day_ms, now);  // for the hosts that become absent now
     std::map<std::string, std::optional<HostRecord>> changes;
     // This runs each second while hosts come and go. So it walks both maps side by side, and copies
     // only what changes.
@@ -102,7 +105,7 @@ std::map<std::string, std::optional<HostRecord>> review(const HostRecords& known
                                    host.address,
                                    host.version,
                                    Presence::here,
-                                   was_here ? old->since_ms : now_ms,
+                                   was_here ? old->since_ms : now.day_ms,
                                    {},
                                    host.is_server,
                                    host.is_sidecar};
@@ -113,9 +116,9 @@ std::map<std::string, std::optional<HostRecord>> review(const HostRecords& known
         const auto& [node, record] = *one;
         const auto last = gone.find(node);
         const auto* const seen = last == gone.end() ? nullptr : &last->second;
-        if (renamed.contains(record.id) || is_over(record, seen, now_ms))
+        if (renamed.contains(record.id) || is_over(record, seen, now, ages))
             changes[node] = std::nullopt;
-        else if (auto judgement = judge_absent(record, seen, judged, now_ms))
+        else if (auto judgement = judge_absent(record, seen, judged, now.day_ms))
             changes[node] = std::move(judgement);
     }
     return changes;

@@ -7,6 +7,7 @@
 // Holds:   a host is forgotten on request, or 72 hours after it disappeared. A sidecar is
 //          forgotten when it stops, or ten minutes after it was lost.
 
+#include "agent/base/model/ages.hpp"
 #include "agent/base/model/fields.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
@@ -90,7 +91,8 @@ std::map<std::string, std::optional<HostRecord>> review(const HostRecords& known
                                                         const SeenHosts& here,
                                                         const SeenHosts& gone,
                                                         Judged judged,
-                                                        std::int64_t now_ms);
+                                                        Now now,
+                                                        Ages& ages);
 
 // Lists the absent hosts, the most recent first.
 bulletins::HostsBulletin list_absent(const HostRecords& known, const SeenHosts& here);

@@ -79,6 +79,7 @@ struct HostKeeper::State : std::enable_shared_from_this<State> {
         coord::Mirror<WrittenHost> written{{read_written, skipped}};
         coord::Mirror<bulletins::Namesake> namesakes{{read_namesake, skipped, namesakes_read_max}};
         HostRecords known;  // what is written, and the master's changes to it
+        Ages ages;          // of the absences in them
         std::set<std::string, std::less<>> unwritten;  // nodes whose record is newer than the znode
         std::set<std::string> forgotten;  // nodes that may have left the permit of a reboot
         std::optional<Clock::time_point> judges_all_from;
@@ -190,7 +191,8 @@ void HostKeeper::State::tell_hosts(Term& now) {
                           sightings.here(),
                           sightings.gone(),
                           judges_all ? Judged::all : Judged::seen_leaving,
-                          options.clock_ms());
+                          {steady_now(), options.clock_ms()},
+                          now.ages);
     for (auto& [node, record] : changes) {
         if (record)
             now.known[node] = std::move(*record);

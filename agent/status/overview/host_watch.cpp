@@ -1,5 +1,6 @@
 #include "agent/status/overview/host_watch.hpp"
 
+#include "agent/base/model/ages.hpp"
 #include "agent/base/net/within.hpp"
 #include "coord/base/executor.hpp"
 #include "coord/base/log.hpp"
@@ -106,10 +107,15 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
     void note(const HostFacts& facts) {
         noted_at = std::chrono::steady_clock::now();
         full_disks = describe_full(facts.disks);
-        const HostNotes notes{.disks = facts.disks,
-                              .clock_ahead_ms = options.clock_ahead_ms(),
-                              .metrics = options.metrics(),
-                              .now_ms = options.clock_ms()};
+        HostNotes notes{.disks = facts.disks,
+                        .clock_ahead_ms = options.clock_ahead_ms(),
+                        .metrics = options.metrics(),
+                        .now_ms = options.clock_ms()};
+        const auto backup_ms =
+            1000 * static_cast<std::int64_t>(
+                       find_metric(notes.metrics, "roster_backup_last_success_timestamp_seconds"));
+        backups.forget_unused();
+        if (backup_ms > 0) notes.backup_age = backups.note(backup_ms, {steady_now(), notes.now_ms});
         does_server_refuse = find_metric(notes.metrics, "roster_coord_refuses_writes") != 0 &&
                              !options.uses_other_server();
         of_host = note_conditions(notes, of_host);
@@ -138,6 +144,7 @@ struct HostWatch::State : std::enable_shared_from_this<State> {
 
     boost::asio::io_context& io;
     host::Disks& disks;
+    Ages backups;
     const HostWatchOptions options;
     OwnState own{.node = options.node};
     Conditions of_host;

@@ -9,7 +9,6 @@
 #include "agent/discovery/gate/permit.hpp"
 #include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/overview/excuse.hpp"
-#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
 
@@ -43,15 +42,13 @@ bool is_role_served(const catalog::ServiceView& home,
 }
 
 // Returns nothing if no check decides about the tag any more.
-std::optional<MissingRole> examine_role(const catalog::ServiceView& home,
-                                        const std::string& tag,
-                                        std::int64_t lost_ms,
-                                        std::int64_t now_ms) {
+std::optional<MissingRole>
+examine_role(const catalog::ServiceView& home, const std::string& tag, std::optional<Now> lost) {
     using std::chrono::milliseconds;
     constexpr milliseconds interval_max = std::chrono::seconds(30);
     constexpr milliseconds published_within = std::chrono::seconds(3);
     MissingRole role{.tag = tag};
-    std::optional<std::int64_t> oldest_ms;  // of the instances that could get the role
+    const catalog::InstanceView* oldest = nullptr;  // of the instances that could get the role
     milliseconds move_lasts{0};
     milliseconds start_lasts = start_lasts_min;
     for (const auto& instance : home.instances) {
@@ -61,18 +58,16 @@ std::optional<MissingRole> examine_role(const catalog::ServiceView& home,
         }
         for (const auto& [check, status] : instance.record.checks()) {
             if (!catalog::is_same_name(check.tag, tag)) continue;
-            oldest_ms = std::min(oldest_ms.value_or(instance.since_ms), instance.since_ms);
+            if (oldest == nullptr || instance.changed_at < oldest->changed_at) oldest = &instance;
             move_lasts =
                 std::max(move_lasts, std::min(check.interval, interval_max) + published_within);
             start_lasts = std::max(start_lasts, check.start_period + move_lasts);
         }
     }
-    if (!oldest_ms) return std::nullopt;
-    role.since_ms = lost_ms != 0 ? lost_ms : *oldest_ms;
-    const bool has_clock_stepped_back = *oldest_ms > now_ms + start_lasts.count();
-    const bool is_move = lost_ms > *oldest_ms || (lost_ms != 0 && has_clock_stepped_back);
-    role.grace_begins_ms = is_move ? lost_ms : *oldest_ms;
-    role.due_ms = role.grace_begins_ms + (is_move ? move_lasts : start_lasts).count();
+    if (oldest == nullptr) return std::nullopt;
+    role.since_ms = lost ? lost->day_ms : oldest->since_ms;
+    const bool is_move = lost && std::chrono::ceil<CoarseTicks>(lost->steady) >= oldest->changed_at;
+    role.due = is_move ? lost->steady + move_lasts : oldest->changed_at + start_lasts;
     return role;
 }
 
@@ -81,7 +76,7 @@ std::optional<MissingRole> examine_role(const catalog::ServiceView& home,
 void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
                          const catalog::ServiceView* home,
                          const verdict::Question& question,
-                         std::int64_t now_ms) {
+                         Now now) {
     const auto& name = change.either().name;
     for (const auto& [before, after] : catalog::changed_instances(change)) {
         if (after == nullptr) continue;
@@ -93,17 +88,17 @@ void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
     if (found == roles_.end()) return;
     missing_.erase(name);
     auto& roles = found->second;
+    if (roles.are_filled) roles.lost = now;
     std::erase_if(roles.tags, [&](const std::string& tag) {
         if (home == nullptr) return true;
         auto with_tag = question;
         with_tag.tags = {tag};
         if (is_role_served(*home, change.after.get(), with_tag)) return false;
-        auto role = examine_role(*home, tag, roles.are_filled ? now_ms : roles.lost_ms, now_ms);
+        auto role = examine_role(*home, tag, roles.lost);
         if (!role) return true;
         missing_.try_emplace(name, std::move(*role));
         return false;
     });
-    if (roles.are_filled) roles.lost_ms = now_ms;
     // A drain often comes before a switch, which then gets its usual time.
     const auto missing = missing_.find(name);
     roles.are_filled = missing == missing_.end() || missing->second.is_drained;
@@ -128,14 +123,13 @@ Line describe_missing(const std::string& service, const MissingRole& role, const
 std::optional<std::int64_t> excuse_missing(const MissingRole& role,
                                            const ServiceSum& sum,
                                            const gate::Permit* permit,
-                                           std::int64_t now_ms) {
+                                           Now now) {
     if (sum.has_fault) return std::nullopt;
     if (role.is_drained) return 0;
-    const std::chrono::milliseconds grace(role.due_ms - role.grace_begins_ms);
-    const auto due_ms = is_in_grace_period(now_ms, role.grace_begins_ms, grace) ? role.due_ms : 0;
+    const auto due_ms = now.steady < role.due ? now.day_ms_at(role.due) : 0;
     const auto until_ms =
         std::max({due_ms, sum.until_ms, permit == nullptr ? 0 : permit->until_ms});
-    return now_ms < until_ms ? std::optional(until_ms) : std::nullopt;
+    return until_ms != 0 ? std::optional(until_ms) : std::nullopt;
 }
 
 }  // namespace agent::overview

@@ -25,8 +25,7 @@ namespace agent::overview {
 struct MissingRole {
     std::string tag;  // in lower case
     std::int64_t since_ms = 0;
-    std::int64_t grace_begins_ms = 0;
-    std::int64_t due_ms = 0;  // until then, the checks might not have noticed the next holder
+    SteadyTime due = {};      // until then, the checks might not have noticed the next holder
     bool has_holder = false;  // an instance has the tag, but does not serve
     bool is_drained = false;  // that instance is drained
 };
@@ -39,14 +38,14 @@ public:
     void apply(const catalog::Change<catalog::ServiceView>& change,
                const catalog::ServiceView* home,
                const verdict::Question& question,
-               std::int64_t now_ms);
+               Now now);
 
     [[nodiscard]] const Missing& all() const { return missing_; }
 
 private:
     struct Roles {
         std::set<std::string> tags;  // in lower case
-        std::int64_t lost_ms = 0;    // the last change before which all were filled; 0: none
+        std::optional<Now> lost;     // the last change before which all were filled
         bool are_filled = false;
     };
 
@@ -56,9 +55,7 @@ private:
 
 Line describe_missing(const std::string& service, const MissingRole& role, const ServiceSum& sum);
 // Returns until when the role may be missing on purpose; 0: without an end. Nothing: it is a problem.
-std::optional<std::int64_t> excuse_missing(const MissingRole& role,
-                                           const ServiceSum& sum,
-                                           const gate::Permit* permit,
-                                           std::int64_t now_ms);
+std::optional<std::int64_t>
+excuse_missing(const MissingRole& role, const ServiceSum& sum, const gate::Permit* permit, Now now);
 
 }  // namespace agent::overview

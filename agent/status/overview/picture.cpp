@@ -8,13 +8,14 @@
 #include "agent/discovery/verdict/explanation.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/flapping_lines.hpp"
-#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/headline.hpp"
 #include "agent/status/overview/majority.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdlib>
+#include <limits>
 #include <tuple>
 #include <utility>
 
@@ -47,9 +48,9 @@ Line line_of(const bulletins::AbsentHost& host) {
 }
 
 // For a host that runs without its agent. Returns whether that has become a problem.
-bool describe_stop(const bulletins::AbsentHost& host, std::int64_t now_ms, Line& line) {
-    if (is_in_grace_period(now_ms, host.since_ms, agent_stop_lasts_max)) {
-        line.until_ms = host.since_ms + std::chrono::milliseconds(agent_stop_lasts_max).count();
+bool describe_stop(const bulletins::AbsentHost& host, SteadyTime since, Now now, Line& line) {
+    if (now.steady < since + agent_stop_lasts_max) {
+        line.until_ms = now.day_ms_at(since + agent_stop_lasts_max);
         return false;
     }
     line.why = "its agent was stopped, so its programs cannot look up services; if that is "
@@ -93,6 +94,10 @@ int closeness(const Line& line, const bulletins::Finding& finding) {
     if (line.level != Level::down) return line.name == finding.host && line.why == finding.cause;
     if (line.problem == agent_is_stopped) return 0;
     return line.name == finding.host ? 2 : is_summary ? 1 : 0;
+}
+
+std::array<std::vector<Line>*, 4> lists_of(Overview& overview) {
+    return {&overview.wrong, &overview.on_purpose, &overview.soon, &overview.notices};
 }
 
 bool comes_first(const Line& a, const Line& b) {
@@ -171,7 +176,7 @@ void Picture::note_departures(const catalog::ServiceView& before,
             continue;
         departures_.push_back({.instance = {.service = after.name, .id = std::string(record.id())},
                                .host = std::string(record.node()),
-                               .since_ms = now_ms_});
+                               .since = now_.steady});
     }
 }
 
@@ -198,7 +203,7 @@ void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
     }
     const auto held = catalog::instances_of(service.view.get()).held();
     if (!held.empty() && given_up_.size() < MissedServices::wrong_max)
-        given_up_[name] = {std::string(held.front().record.node()), now_ms_};
+        given_up_[name] = {std::string(held.front().record.node()), now_.steady};
     services_.erase(name);
     noted_.erase(name);
     nameless_.erase(name);
@@ -208,17 +213,17 @@ void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
 
 void Picture::apply(const catalog::Publication& publication) {
     pass_time();
-    is_connected_ = publication.connected && publication.synced;
-    sites_.apply(publication, now_ms_);
+    const bool was_connected =
+        std::exchange(is_connected_, publication.connected && publication.synced);
+    if (is_connected_ && !was_connected) connected_at_ = now_.steady;
+    sites_.apply(publication, now_);
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
         apply_home(change);
         const auto home = services_.find(name);
-        roles_.apply(change,
-                     home == services_.end() ? nullptr : home->second.view.get(),
-                     question_,
-                     now_ms_);
+        roles_.apply(
+            change, home == services_.end() ? nullptr : home->second.view.get(), question_, now_);
     }
     for (const auto& change : publication.nodes) {
         const auto& name = change.either().record.name;
@@ -236,18 +241,30 @@ void Picture::apply(const catalog::Publication& publication) {
     }
     std::erase_if(departures_, [this](const Departure& one) {
         const auto host = hosts_.find(one.host);
-        return !is_in_grace_period(now_ms_, one.since_ms, reboot_lasts_max) ||
+        return now_.steady >= one.since + reboot_lasts_max ||
                is_registered(one.host, one.instance) ||
                (host != hosts_.end() && !host->second->record.drain);
     });
 }
 
+// The first list after a connection may name hosts that have been absent for long.
+void Picture::apply(bulletins::Bulletins bulletins) {
+    constexpr std::chrono::seconds catches_up_within{5};
+    pass_time();
+    bulletins_ = std::move(bulletins);
+    const bool is_news = is_connected_ && connected_at_ < now_.steady - catches_up_within;
+    absences_.forget_unused();
+    for (const auto& host : bulletins_.hosts.absent) absences_.note(host.since_ms, now_, is_news);
+}
+
 void Picture::apply(OwnState own) {
+    pass_time();
     own_ = std::move(own);
     unreached_.put(own_.node, own_.problems);
 }
 
 bool Picture::apply(const expectations::Expectations& expectations) {
+    pass_time();
     if (!expected_.apply(expectations)) return false;
     for (const auto& change : expectations.changes)
         if (services_.contains(change.either().service)) changed_.insert(change.either().service);
@@ -259,20 +276,36 @@ void Picture::apply(gate::PlannedWork planned) {
     changed_.insert(noted_.begin(), noted_.end());
 }
 
+// The two clocks are not read at the same instant. That must not make the shown times jitter.
 void Picture::pass_time() {
-    constexpr std::int64_t correction_max_ms = 1000;
-    const auto before_ms = now_ms_;
-    if (clock_ms_) now_ms_ = clock_ms_();
-    const bool has_stepped_back = now_ms_ < before_ms - correction_max_ms;
-    if (deadline_ms_ == 0 || (now_ms_ < deadline_ms_ && !has_stepped_back)) return;
-    deadline_ms_ = 0;
+    constexpr std::int64_t jitter_max_ms = 100;
+    constexpr std::int64_t noticed_min_ms = 2'000;  // by those who read an age
+    const auto now = clock_ ? clock_() : now_;
+    now_ = {now.steady, now_.day_ms_at(now.steady)};
+    const auto step_ms = std::abs(now.day_ms - now_.day_ms);
+    const bool has_stepped = step_ms > jitter_max_ms;
+    if (step_ms >= noticed_min_ms && connected_at_) keep_ages();
+    if (has_stepped) now_ = now;
+    if (now_.steady < deadline_ && !has_stepped) return;
+    deadline_ = SteadyTime::max();
     has_passed_deadline_ = true;
     changed_.insert(noted_.begin(), noted_.end());
 }
 
+// Records have the time of day from before a step, and their lines must keep their ages.
+void Picture::keep_ages() {
+    auto overview = draw({}, std::numeric_limits<std::uint32_t>::max());
+    shown_.forget_unused();
+    for (const auto* list : lists_of(overview))
+        for (const auto& line : *list)
+            if (line.since_ms != 0) shown_.note(line.since_ms, now_);
+}
+
 void Picture::await_deadline(std::int64_t until_ms) {
-    if (until_ms > now_ms_ && (deadline_ms_ == 0 || until_ms < deadline_ms_))
-        deadline_ms_ = until_ms;
+    constexpr std::chrono::milliseconds wait_max = std::chrono::hours(24);
+    if (until_ms <= now_.day_ms) return;
+    const std::chrono::milliseconds left(until_ms - now_.day_ms);
+    deadline_ = std::min(deadline_, now_.steady + std::min(left, wait_max));
 }
 
 bool Picture::take_deadline() {
@@ -281,11 +314,10 @@ bool Picture::take_deadline() {
 }
 
 void Picture::sum_up_changed() {
-    pass_time();
     for (const auto& name : std::exchange(changed_, {})) {
         auto& service = services_.at(name);
         service.sum =
-            overview::sum_up(*service.view, question_, expected_.find(name), planned_, now_ms_);
+            overview::sum_up(*service.view, question_, expected_.find(name), planned_, now_);
         await_deadline(service.sum.until_ms);
         if (service.sum.level == Level::well)
             noted_.erase(name);
@@ -337,9 +369,9 @@ void Picture::add_missed(const Reader& reader, std::size_t lines_max, Overview& 
 
 // The master may still hold the instances, or not know of their loss yet. Its record comes first.
 void Picture::add_given_up(const Reader& reader, Overview& to) {
-    constexpr std::int64_t lasts_ms = std::chrono::milliseconds(std::chrono::minutes(10)).count();
+    constexpr std::chrono::minutes lasts{10};
     std::erase_if(given_up_, [&](const auto& one) {
-        return hosts_.contains(one.second.host) || now_ms_ >= one.second.since_ms + lasts_ms;
+        return hosts_.contains(one.second.host) || now_.steady >= one.second.since + lasts;
     });
     for (const auto& [name, loss] : given_up_) {
         const auto& record = expected_.find(name);
@@ -348,12 +380,12 @@ void Picture::add_given_up(const Reader& reader, Overview& to) {
             continue;
         auto line = service_line(name, ServiceSum{.level = Level::down, .expected = 1});
         line.why = "its host was lost, and its instance is no longer kept in the answers";
-        line.since_ms = loss.since_ms;
+        line.since_ms = now_.day_ms_at(loss.since);
         if (sees(reader.sees_host, loss.host)) line.host = loss.host;
         to.wrong.push_back(std::move(line));
         ++to.services;
         ++to.down;
-        await_deadline(loss.since_ms + lasts_ms);
+        await_deadline(now_.day_ms_at(loss.since + lasts));
     }
 }
 
@@ -399,7 +431,7 @@ void Picture::add_roles(const Reader& reader, Overview& to) const {
         if (sum.serving == 0 || !sees(reader.sees_service, name)) continue;
         auto line = describe_missing(service.view->name, role, sum);
         const auto until_ms =
-            excuse_missing(role, sum, planned_.find_service(name, now_ms_), now_ms_);
+            excuse_missing(role, sum, planned_.find_service(name, now_.day_ms), now_);
         line.until_ms = until_ms.value_or(0);
         (until_ms ? to.on_purpose : to.wrong).push_back(std::move(line));
         ++to.down;
@@ -448,7 +480,8 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
         const bool is_on_purpose =
             absent.why == bulletins::Absence::stopped || absent.why == bulletins::Absence::revoked;
         auto line = line_of(absent);
-        const bool is_overdue = absent.stays_up && describe_stop(absent, now_ms_, line);
+        const auto since = absences_.find(absent.since_ms, now_);
+        const bool is_overdue = absent.stays_up && describe_stop(absent, since, now_, line);
         (is_on_purpose && !is_overdue ? to.on_purpose : to.wrong).push_back(std::move(line));
     }
 }
@@ -598,7 +631,7 @@ void Picture::add_sites(const Reader& reader, std::size_t lines_max, Overview& t
         return line;
     };
     sites_.excuse_drained(to);
-    sites_.add_exclusive(find_service, now_ms_, to);
+    sites_.add_exclusive(find_service, now_, to);
     if (sites_.has_exclusive_rule()) {
         for (const auto& [name, host] : hosts_) {
             if (!failover::ignores_exclusive_rules(host->record) || !sees(reader.sees_host, name))
@@ -631,6 +664,19 @@ void Picture::add_advice(Overview& to) const {
 }
 
 Overview Picture::look(const Reader& reader, std::size_t lines_max) {
+    pass_time();
+    auto overview = draw(reader, lines_max);
+    for (auto* list : lists_of(overview)) {
+        for (auto& line : *list)
+            if (shown_.has(line.since_ms))
+                line.since_ms = now_.day_ms_at(shown_.find(line.since_ms, now_));
+        overview.left_out += keep_first(*list, lines_max);
+    }
+    overview.text = headline(overview);
+    return overview;
+}
+
+Overview Picture::draw(const Reader& reader, std::size_t lines_max) {
     sum_up_changed();
     Overview overview;
     add_services(reader, overview);
@@ -657,18 +703,17 @@ Overview Picture::look(const Reader& reader, std::size_t lines_max) {
     add_findings(reader, overview);
     add_floors(overview);
     if (reader.sees_core) add_advice(overview);
-    for (auto* list : {&overview.wrong, &overview.on_purpose, &overview.soon, &overview.notices})
-        overview.left_out += keep_first(*list, lines_max);
-    overview.text = headline(overview);
     return overview;
 }
 
 bool Picture::is_well(std::string_view service) {
+    pass_time();
     sum_up_changed();
     return !noted_.contains(service) && !roles_.all().contains(service) && !unreached_.has(service);
 }
 
 std::optional<Line> Picture::find(const std::string& service, const Reader& reader) {
+    pass_time();
     sum_up_changed();
     const auto found = services_.find(service);
     if (found == services_.end()) return std::nullopt;
@@ -685,6 +730,7 @@ std::optional<Line> Picture::find(const std::string& service, const Reader& read
 }
 
 std::optional<std::size_t> Picture::count_serving(std::string_view service) {
+    pass_time();
     sum_up_changed();
     const auto found = services_.find(service);
     return found == services_.end() ? std::nullopt : std::optional(found->second.sum.serving);

@@ -4,11 +4,12 @@
 // Fed by:  the catalog's publications of all sites, the master's bulletins, the gate's planned work,
 //          and HostWatch.
 // Read by: /v1/roster/overview, for `roster status`, the web page and monitoring; Alerter.
-// Thread:  the reader's. All times are absolute; the clock only ends excuses.
+// Thread:  the reader's. Excuses end by the steady clock; the time of day is only shown.
 // Holds:   every agent has the same picture of the same catalog, plus what it knows of its own
 //          host. A changed service is summed up only when somebody looks. Lists have at most
 //          list_max lines; the rest is counted. All spellings of a name are one service.
 
+#include "agent/base/model/ages.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/status/overview/excuse.hpp"
@@ -45,18 +46,18 @@ public:
     static constexpr std::size_t list_max = 200;
 
     // `question`: decides whether an instance serves, as for DNS.
-    // `clock_ms`: the core's time. `has_dns_name`: whether DNS can answer for a service.
+    // `clock` has the core's time of day. `has_dns_name`: whether DNS can answer for a service.
     explicit Picture(verdict::Question question,
-                     std::function<std::int64_t()> clock_ms = {},
+                     std::function<Now()> clock = {},
                      std::function<bool(std::string_view)> has_dns_name = {})
         : question_(std::move(question)),
-          clock_ms_(std::move(clock_ms)),
+          clock_(std::move(clock)),
           has_dns_name_(std::move(has_dns_name)) {}
 
     void apply(const catalog::Publication& publication);
     // Returns whether that may change the overview.
     bool apply(const expectations::Expectations& expectations);
-    void apply(bulletins::Bulletins bulletins) { bulletins_ = std::move(bulletins); }
+    void apply(bulletins::Bulletins bulletins);
     void apply(OwnState own);
     void apply(gate::PlannedWork planned);
     // Returns whether an excuse has ended since the last call, so that the picture has changed.
@@ -93,20 +94,22 @@ private:
     // A service whose last instances this agent has held, and holds no longer.
     struct GivenUp {
         std::string host;
-        std::int64_t since_ms = 0;
+        SteadyTime since;
     };
 
     // An instance that has left a drained host, whose units stop before its agent does.
     struct Departure {
         gate::Instance instance;
         std::string host;
-        std::int64_t since_ms = 0;
+        SteadyTime since;
     };
 
     void note_departures(const catalog::ServiceView& before, const catalog::ServiceView& after);
     [[nodiscard]] bool is_registered(const std::string& host, const gate::Instance& instance) const;
     void apply_home(const catalog::Change<catalog::ServiceView>& change);
     void pass_time();
+    void keep_ages();
+    [[nodiscard]] Overview draw(const Reader& reader, std::size_t lines_max);
     void await_deadline(std::int64_t until_ms);
     void sum_up_changed();
     [[nodiscard]] GoneServices find_gone() const;
@@ -138,10 +141,13 @@ private:
     void add_findings(const Reader& reader, Overview& to) const;
 
     verdict::Question question_;
-    std::function<std::int64_t()> clock_ms_;
+    std::function<Now()> clock_;
     std::function<bool(std::string_view)> has_dns_name_;
-    std::int64_t now_ms_ = 0;
-    std::int64_t deadline_ms_ = 0;  // the first of all excuses; 0: there is none
+    Now now_;
+    SteadyTime deadline_ = SteadyTime::max();  // the first of all excuses
+    std::optional<SteadyTime> connected_at_;   // when the last connection to the core began
+    Ages absences_;                            // of the hosts in the master's list
+    Ages shown_;  // of the lines that were there at the last step of the core's time
     bool has_passed_deadline_ = false;
     gate::PlannedWork planned_;
     std::map<std::string, Service, catalog::FoldedOrder> services_;  // those with instances

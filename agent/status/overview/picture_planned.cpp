@@ -5,7 +5,6 @@
 #include "agent/discovery/gate/permit.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
 #include "agent/status/overview/excuse.hpp"
-#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/service_sum.hpp"
@@ -42,7 +41,7 @@ bool Picture::is_registered(const std::string& host, const gate::Instance& insta
 Picture::GoneServices Picture::find_gone() const {
     GoneServices all;
     for (const auto& host : bulletins_.hosts.absent) {
-        const auto excuse = find_excuse(host, now_ms_);
+        const auto excuse = find_excuse(host, absences_.find(host.since_ms, now_), now_);
         if (!excuse || hosts_.contains(host.node) || planned_.find_host(host.node) != nullptr)
             continue;
         for (const auto& service : host.services) {
@@ -50,23 +49,23 @@ Picture::GoneServices Picture::find_gone() const {
             gone = {0, gone.with_host + 1, *excuse, host.node};
         }
     }
-    for (const auto& [instance, host, since_ms] : departures_) {
+    for (const auto& [instance, host, since] : departures_) {
         // The master's report of an absent host comes first.
         const auto& absent = bulletins_.hosts.absent;
         const bool is_absent =
             !hosts_.contains(host) &&
             std::ranges::find(absent, host, &bulletins::AbsentHost::node) != absent.end();
-        if (is_absent || !is_in_grace_period(now_ms_, since_ms, reboot_lasts_max) ||
-            planned_.find_host(host) != nullptr)
-            continue;
-        const auto until_ms = since_ms + std::chrono::milliseconds(reboot_lasts_max).count();
+        const auto excuse =
+            excuse_until(since + reboot_lasts_max, now_, "an instance has left a drained host");
+        if (is_absent || !excuse || planned_.find_host(host) != nullptr) continue;
         auto& gone = all[fold_case(instance.service)];
-        gone = {0, gone.with_host + 1, {"an instance has left a drained host", until_ms}, host};
+        gone = {0, gone.with_host + 1, *excuse, host};
     }
     for (const auto& held : planned_.hosts) {
         for (const auto& permit : held->permits) {
             for (const auto& one : permit.instances) {
-                if (planned_.find_instance(held->host, one.service, one.id, now_ms_) != &permit ||
+                if (planned_.find_instance(held->host, one.service, one.id, now_.day_ms) !=
+                        &permit ||
                     is_registered(held->host, one))
                     continue;
                 auto& gone = all[fold_case(one.service)];
@@ -107,7 +106,7 @@ void Picture::move_planned(const Reader& reader, Overview& to) const {
     for (auto& line : std::exchange(to.wrong, {})) {
         const bool is_absent = line.subject == Subject::host && line.level == Level::down &&
                                !hosts_.contains(line.name);
-        const auto* reboot = is_absent ? planned_.find_reboot(line.name, now_ms_) : nullptr;
+        const auto* reboot = is_absent ? planned_.find_reboot(line.name, now_.day_ms) : nullptr;
         if (reboot != nullptr) {
             take_excuse(line, excuse_of(*reboot));
             line.elsewhere.clear();
@@ -166,7 +165,7 @@ void Picture::add_permits(const Reader& reader, Overview& to) const {
 
 std::vector<Line> Picture::lines_of(const std::string& host, const gate::Permit& permit) const {
     std::vector<Line> lines;
-    if (!is_planned(permit, now_ms_)) return lines;
+    if (!is_planned(permit, now_.day_ms)) return lines;
     if (permit.is_whole_host) lines.emplace_back(host_line(host, "", 0)).level = Level::off;
     for (const auto& one : permit.instances) {
         const auto service = services_.find(one.service);

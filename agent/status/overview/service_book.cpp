@@ -100,30 +100,27 @@ void note_sink(Expectation& record, const std::string& sink) {
 
 // A service lives from its first registration for as long as an instance is not critical.
 // Ephemeral instances come and go, so they do not establish it.
-void note_age(Expectation& record, Instances::Range instances, std::int64_t now_ms) {
+void note_age(Expectation& record, Instances::Range instances, Now now, Ages& ages) {
     const bool is_ephemeral = std::all_of(
         instances.begin(), instances.end(), [](const auto& one) { return one.record.ephemeral(); });
     if (record.is_established && !is_ephemeral) return;
     if (record.since_ms == 0 || record.ended_ms != 0) {
-        record.since_ms = now_ms;
-        for (const auto& instance : instances) {
-            const auto registered_ms = instance.record.registered_ms();
-            if (registered_ms > 0) record.since_ms = std::min(record.since_ms, registered_ms);
-        }
+        auto first = now.steady;
+        for (const auto& instance : instances)
+            first = std::min<SteadyTime>(first, instance.changed_at);
+        record.since_ms = now.day_ms_at(first);
     }
-    const auto lives = [](const auto& one) { return one.is_healthy(); };
-    if (record.since_ms > now_ms && std::any_of(instances.begin(), instances.end(), lives))
-        record.since_ms = now_ms;  // The clock may have stepped back.
+    const auto age = ages.note(record.since_ms, now);
     record.is_established =
         !is_ephemeral && std::any_of(instances.begin(), instances.end(), [&](const auto& one) {
-            const auto until_ms = lives(one) ? now_ms : std::min(one.since_ms, now_ms);
-            return std::chrono::milliseconds(until_ms - record.since_ms) >= established_after;
+            const bool lives = one.is_healthy();
+            return (lives ? age : age - age_at(one.changed_at, now.steady)) >= established_after;
         });
 }
 
-void note_instances(Expectation& record, const Instances& instances, std::int64_t now_ms) {
+void note_instances(Expectation& record, const Instances& instances, Now now, Ages& ages) {
     note_definitions(record, instances);
-    note_age(record, registered_of(instances), now_ms);
+    note_age(record, registered_of(instances), now, ages);
     if (!has_host(instances, record.host)) {
         const auto& first = instances.front().record;
         record.host = first.external() ? std::string_view() : first.node();
@@ -136,7 +133,7 @@ void note_instances(Expectation& record, const Instances& instances, std::int64_
     if (registered >= record.number().value_or(0))
         record.short_ms = 0;
     else if (record.short_ms == 0)
-        record.short_ms = now_ms;
+        record.short_ms = now.day_ms;
     record.ended_ms = 0;
     record.loss.clear();
     record.sink.clear();
@@ -144,8 +141,17 @@ void note_instances(Expectation& record, const Instances& instances, std::int64_
 
 void note_last_but_one(Expectation& record, const ServiceEnd* shrinking) {
     if (shrinking == nullptr || shrinking->loss.empty()) return;
-    record.lost_ms = shrinking->at_ms;
+    record.lost_ms = shrinking->at.day_ms;
     record.lost_on = shrinking->host;
+}
+
+// The master ends the time for which the gate counts a lost instance.
+void time_loss(Expectation& record, Now now, Ages& ages) {
+    record.is_loss_timed = record.lost_ms != 0 &&
+                           ages.note(record.lost_ms, now) < expectations::lost_instances_count_for;
+    if (record.is_loss_timed) return;
+    record.lost_ms = 0;
+    record.lost_on.clear();
 }
 
 // Of several hosts that were lost together, one counts as the last but one.
@@ -153,7 +159,7 @@ void note_joint_loss(Expectation& record, const ServiceEnd& end) {
     if (end.loss.empty()) return;
     for (const auto& instance : registered_of(end.last->instances)) {
         if (instance.record.external() || instance.record.node() == end.host) continue;
-        record.lost_ms = end.at_ms;
+        record.lost_ms = end.at.day_ms;
         record.lost_on = instance.record.node();
     }
 }
@@ -175,7 +181,7 @@ bool needs_review(const catalog::Change<catalog::ServiceView>& service) {
     });
 }
 
-std::optional<Expectation> review(Expectation known, const SeenService& seen, std::int64_t now_ms) {
+std::optional<Expectation> review(Expectation known, const SeenService& seen, Now now, Ages& ages) {
     if (seen.living != nullptr) {
         // If all were lost and only one is back, another is still lost.
         if (!known.loss.empty() && known.has_recent_loss(known.ended_ms) &&
@@ -184,24 +190,27 @@ std::optional<Expectation> review(Expectation known, const SeenService& seen, st
             known.lost_on = known.host;
         }
         end_commanded_zero(known, seen.living->instances, seen.record_written_at);
-        note_instances(known, seen.living->instances, now_ms);
+        note_instances(known, seen.living->instances, now, ages);
         note_last_but_one(known, seen.shrinking);
+        time_loss(known, now, ages);
         return known;
     }
     if (const auto& end = seen.end) {
         if (end->last) {
             end_commanded_zero(known, end->last->instances, seen.record_written_at);
-            note_instances(known, end->last->instances, end->at_ms);
+            note_instances(known, end->last->instances, end->at, ages);
             note_last_but_one(known, seen.shrinking);
             note_joint_loss(known, *end);
         }
-        known.ended_ms = end->at_ms;
+        known.ended_ms = end->at.day_ms;
+        ages.note(known.ended_ms, end->at);
         known.host = end->host;
         known.loss = end->loss;
     }
-    if (known.ended_ms == 0) known.ended_ms = now_ms;
+    if (known.ended_ms == 0) known.ended_ms = now.day_ms;
     note_sink(known, seen.sink);
-    const std::chrono::milliseconds away(now_ms - known.ended_ms);
+    known.is_loss_timed = false;
+    const auto away = ages.note(known.ended_ms, now);
     if (away > missed_services_kept) {
         // While a sink has its name, a new record would miss it anew.
         if (known.commanded.value_or(0) == 0 && seen.sink.empty()) return std::nullopt;

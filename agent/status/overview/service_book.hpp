@@ -7,6 +7,7 @@
 // Holds:   a service without instances is forgotten after 72 hours, unless a command expects it.
 //          `roster expect NAME 0` lasts until the service is back, so that the next loss is noticed.
 
+#include "agent/base/model/ages.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 
@@ -25,7 +26,7 @@ inline constexpr std::chrono::minutes established_after{10};
 // How the last instance of a service went.
 struct ServiceEnd {
     std::shared_ptr<const catalog::ServiceView> last = {};  // null: this agent has not seen it
-    std::int64_t at_ms = 0;
+    Now at = {};
     std::int64_t index = 0;  // of the catalog
     std::string host = {};
     std::string loss = {};  // empty: it was deregistered
@@ -47,7 +48,8 @@ bool is_living(const catalog::ServiceView* service);
 bool needs_review(const catalog::Change<catalog::ServiceView>& service);
 
 // Returns the record that the service should have; nothing: none. `known` is empty if it has none.
+// `ages` has the times in the records, and must last from one review to the next.
 std::optional<expectations::Expectation>
-review(expectations::Expectation known, const SeenService& seen, std::int64_t now_ms);
+review(expectations::Expectation known, const SeenService& seen, Now now, Ages& ages);
 
 }  // namespace agent::overview

@@ -2,7 +2,6 @@
 #include "agent/status/overview/service_keeper.hpp"
 
 #include "agent/discovery/sinks/sink_reports.hpp"
-#include "agent/status/overview/grace_period.hpp"
 #include "agent/status/overview/service_sightings.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
@@ -75,6 +74,7 @@ struct ServiceKeeper::State : std::enable_shared_from_this<State> {
         std::set<std::string> postponed;  // those that cannot be judged yet
         std::optional<Clock::time_point> judges_all_from;
         Clock::time_point ages_at;  // when records that change with time are next reviewed
+        Ages ages;                  // of the times in those records
         std::string refusal;        // of the last write
         bool is_stopping = false;
         coord::Loop& loop;
@@ -86,6 +86,7 @@ struct ServiceKeeper::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent, expectations::ExpectationStore& all, ServiceKeeperOptions given)
         : client(of_agent), store(all), options(std::move(given)) {}
 
+    [[nodiscard]] Now read_clocks() const { return {steady_now(), options.clock_ms()}; }
     coord::Task<void> work(TermPtr now);
     [[nodiscard]] bool is_ready(const Term& now) const;
     void touch_due(Term& now) const;
@@ -141,10 +142,12 @@ void ServiceKeeper::State::touch_due(Term& now) const {
     now.changed.merge(std::exchange(now.postponed, {}));
     if (Clock::now() < now.ages_at) return;
     now.ages_at = Clock::now() + std::chrono::minutes(1);
+    now.ages.forget_unused();
     const bool is_first = !now.judges_all_from;
     for (const auto& [service, stored] : store.records()) {
         const auto& record = stored->expectation;
-        if (is_first || !record.is_established || record.ended_ms != 0) now.changed.insert(service);
+        const bool is_timed = !record.is_established || record.ended_ms != 0 || record.lost_ms != 0;
+        if (is_first || is_timed) now.changed.insert(service);
     }
     if (!is_first) return;
     now.judges_all_from = Clock::now() + client.session_timeout() + options.patience;
@@ -167,10 +170,9 @@ std::optional<SeenService> ServiceKeeper::State::look(const Term& now,
     const auto sink = now.sinks_of.find(service);
     if (sink != now.sinks_of.end() && !living.contains(catalog::AnyCase{service}))
         seen.sink = *sink->second.sinks.begin();
-    const auto now_ms = options.clock_ms();
     if (seen.end) {
         const bool is_open = seen.end->loss.empty() && !now.is_stopping &&
-                             is_in_grace_period(now_ms, seen.end->at_ms, failure_reported_within);
+                             steady_now() < seen.end->at.steady + failure_reported_within;
         return is_open ? std::nullopt : std::optional(std::move(seen));
     }
     if (!stored && !seen.sink.empty() &&
@@ -179,7 +181,7 @@ std::optional<SeenService> ServiceKeeper::State::look(const Term& now,
     if (!stored || stored->expectation.since_ms == 0 || stored->expectation.ended_ms != 0)
         return seen;
     if (Clock::now() < now.judges_all_from) return std::nullopt;
-    seen.end = sightings.infer_end(*stored, now_ms);
+    seen.end = sightings.infer_end(*stored, read_clocks());
     return seen;
 }
 
@@ -198,8 +200,10 @@ std::vector<coord::Op> ServiceKeeper::State::next_writes(Term& now,
         }
         const auto stored = store.find(service);
         if (stored) seen->record_written_at = stored->written_at;
-        const auto wanted = review(
-            stored ? stored->expectation : expectations::Expectation(), *seen, options.clock_ms());
+        const auto wanted = review(stored ? stored->expectation : expectations::Expectation(),
+                                   *seen,
+                                   read_clocks(),
+                                   now.ages);
         const bool has_room = store.records().size() < expectations::records_max;
         if (stored ? wanted == stored->expectation : !wanted || !has_room) continue;
         auto path = expectations::expectation_path(service);
@@ -291,7 +295,7 @@ coord::Task<void> ServiceKeeper::stop(host::Ending) {
 
 void ServiceKeeper::publish(const catalog::Publication& publication) {
     auto& state = *state_;
-    state.sightings.apply(publication, state.options.clock_ms());
+    state.sightings.apply(publication, state.read_clocks());
     if (!state.term) return;
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;

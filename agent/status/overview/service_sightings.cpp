@@ -24,18 +24,17 @@ bool has_several(const catalog::ServiceView& service) {
 
 }  // namespace
 
-void ServiceSightings::apply(const catalog::Publication& publication, std::int64_t now_ms) {
+void ServiceSightings::apply(const catalog::Publication& publication, Now now) {
     for (const auto& change : publication.nodes) {
         if (change.after)
             nodes_[change.after->record.name] = change.after;
         else
             nodes_.erase(change.before->record.name);
     }
-    if (std::chrono::abs(std::chrono::milliseconds(now_ms - pruned_ms_)) >=
-        std::chrono::minutes(1)) {
-        pruned_ms_ = now_ms;
-        const auto is_old = [now_ms](const auto& one) {
-            return std::chrono::milliseconds(now_ms - one.second.at_ms) > ends_kept;
+    if (now.steady - pruned_at_ >= std::chrono::minutes(1)) {
+        pruned_at_ = now.steady;
+        const auto is_old = [now](const auto& one) {
+            return now.steady - one.second.at.steady > ends_kept;
         };
         std::erase_if(ends_, is_old);
         std::erase_if(shrinkings_, is_old);
@@ -44,11 +43,11 @@ void ServiceSightings::apply(const catalog::Publication& publication, std::int64
         const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
         if (is_living(change.after.get())) {
-            note_living(change.after, now_ms);
+            note_living(change.after, now);
         } else if (auto last = living_.extract(name);
                    last && has_read_ && ends_.size() < ends_max) {
             auto& end = ends_[name] = {
-                std::move(last.mapped()), now_ms, static_cast<std::int64_t>(publication.index)};
+                std::move(last.mapped()), now, static_cast<std::int64_t>(publication.index)};
             explain(end);
             // A deregistration of the last living instance does not undo the loss of the held ones.
             const auto& held = catalog::instances_of(change.after.get());
@@ -75,7 +74,7 @@ void ServiceSightings::apply(const coord::Change<expectations::HostFailures>& ch
         auto& end = found->second;
         for (const auto& instance : end.last->instances) {
             const auto& record = instance.record;
-            if (record.node() != host || !is_failure_of(failure, record, end.at_ms)) continue;
+            if (record.node() != host || !is_failure_of(failure, record, end.at.day_ms)) continue;
             end.host = host;
             end.loss = failure.why;
         }
@@ -83,10 +82,10 @@ void ServiceSightings::apply(const coord::Change<expectations::HostFailures>& ch
 }
 
 void ServiceSightings::note_living(const std::shared_ptr<const catalog::ServiceView>& service,
-                                   std::int64_t now_ms) {
+                                   Now now) {
     const auto& name = service->name;
     const auto before = std::exchange(living_[name], service);
-    if (before && has_read_) note_shrinking(*before, *service, now_ms);
+    if (before && has_read_) note_shrinking(*before, *service, now);
     // After all instances were gone, the one that was lost first may be the one that is back.
     const auto* lost = before ? nullptr : find_shrinking(name);
     const bool is_back = lost != nullptr && !service->instances.on_node(lost->host).empty();
@@ -96,7 +95,7 @@ void ServiceSightings::note_living(const std::shared_ptr<const catalog::ServiceV
 
 void ServiceSightings::note_shrinking(const catalog::ServiceView& before,
                                       const catalog::ServiceView& after,
-                                      std::int64_t now_ms) {
+                                      Now now) {
     if (has_several(after) || !has_several(before) || shrinkings_.size() >= ends_max) return;
     auto others = before.instances.to_vector();
     const auto& left = after.instances.front().record;
@@ -105,7 +104,7 @@ void ServiceSightings::note_shrinking(const catalog::ServiceView& before,
     });
     const auto gone = std::make_shared<catalog::ServiceView>(
         catalog::ServiceView{before.name, before.index, std::move(others)});
-    explain(shrinkings_[after.name] = {gone, now_ms});
+    explain(shrinkings_[after.name] = {gone, now});
 }
 
 const ServiceEnd* ServiceSightings::find_shrinking(const std::string& service) const {
@@ -118,7 +117,7 @@ void ServiceSightings::explain(ServiceEnd& end) const {
     for (const auto& instance : end.last->instances) {
         if (instance.is_held() || !end.loss.empty()) return;
         end.host = instance.record.external() ? std::string_view() : instance.record.node();
-        end.loss = find_loss(instance, end.at_ms);
+        end.loss = find_loss(instance, end.at.day_ms);
     }
 }
 
@@ -162,9 +161,9 @@ ServiceSightings::find_end(const std::string& service,
 }
 
 ServiceEnd ServiceSightings::infer_end(const expectations::StoredExpectation& stored,
-                                       std::int64_t now_ms) const {
+                                       Now now) const {
     const auto& host = stored.expectation.host;
-    ServiceEnd end{.at_ms = now_ms, .host = host};
+    ServiceEnd end{.at = now, .host = host};
     if (const auto* failure = find_failure(host, stored.service)) end.loss = failure->why;
     if (host.empty() || !end.loss.empty()) return end;
     const auto node = nodes_.find(host);

@@ -30,7 +30,7 @@ public:
     static constexpr std::size_t ends_max = 200'000;
     static constexpr std::chrono::minutes ends_kept{10};
 
-    void apply(const catalog::Publication& publication, std::int64_t now_ms);
+    void apply(const catalog::Publication& publication, Now now);
     // A host's report may come before or after the removal of its instance.
     void apply(const coord::Change<expectations::HostFailures>& change);
     // The service's record has been removed, so its end is dealt with.
@@ -42,7 +42,7 @@ public:
     // For a record whose instances went while this agent did not look. Ask only when all hosts had
     // time to connect.
     [[nodiscard]] ServiceEnd infer_end(const expectations::StoredExpectation& stored,
-                                       std::int64_t now_ms) const;
+                                       Now now) const;
 
     // How the other instances went, if one is left. Null if this agent has not just seen that.
     [[nodiscard]] const ServiceEnd* find_shrinking(const std::string& service) const;
@@ -58,18 +58,16 @@ private:
     [[nodiscard]] const expectations::Failure* find_failure(std::string_view host,
                                                             const std::string& service) const;
     void explain(ServiceEnd& end) const;
-    void note_living(const std::shared_ptr<const catalog::ServiceView>& service,
-                     std::int64_t now_ms);
-    void note_shrinking(const catalog::ServiceView& before,
-                        const catalog::ServiceView& after,
-                        std::int64_t now_ms);
+    void note_living(const std::shared_ptr<const catalog::ServiceView>& service, Now now);
+    void
+    note_shrinking(const catalog::ServiceView& before, const catalog::ServiceView& after, Now now);
 
     Living living_;
     std::map<std::string, std::shared_ptr<const catalog::NodeView>, std::less<>> nodes_;
     std::map<std::string, std::shared_ptr<const expectations::HostFailures>, std::less<>> failures_;
     std::map<std::string, ServiceEnd> ends_;
     std::map<std::string, ServiceEnd> shrinkings_;  // `last` has only the instances that went
-    std::int64_t pruned_ms_ = 0;
+    SteadyTime pruned_at_;
     bool has_read_ = false;  // the catalog from the core
     bool is_current_ = false;
 };

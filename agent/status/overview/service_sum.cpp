@@ -26,7 +26,15 @@ int rank(const InstanceView& instance) {
     return !instance.is_healthy() ? 4 : 0;
 }
 
-Worst describe(const InstanceView& instance) {
+// All agents show the same time, unless a clock has stepped or is wrong.
+std::int64_t since_ms_of(const InstanceView& instance, Now now) {
+    constexpr std::int64_t delay_max_ms = 30'000;  // until an agent hears of a change
+    if (instance.changed_at == CoarseTime()) return instance.since_ms;
+    const auto seen_ms = now.day_ms_at(instance.changed_at);
+    return std::abs(seen_ms - instance.since_ms) < delay_max_ms ? instance.since_ms : seen_ms;
+}
+
+Worst describe(const InstanceView& instance, Now now) {
     const auto choice = verdict::by_state(instance);
     const auto drain = instance.record.drain().value_or(Drain());
     const bool has_author =
@@ -34,9 +42,10 @@ Worst describe(const InstanceView& instance) {
     return {.instance = std::string(instance.record.id()),
             .host = std::string(instance.record.node()),
             .why = has_author ? explain_with_author(drain) : explain(choice),
-            .since_ms = instance.since_ms,
+            .since_ms = since_ms_of(instance, now),
             .until_ms = end_of(choice),
-            .is_of_host = instance.is_drained() && !instance.record.drain()};
+            .is_of_host = instance.is_drained() && !instance.record.drain(),
+            .changed_at = instance.changed_at};
 }
 
 // Critical instances never serve, even if a fallback keeps them in the answers.
@@ -65,7 +74,7 @@ bool may_still_start(const InstanceView& instance) {
 // Finds the worst instance. Returns how many are out on purpose, or start.
 std::size_t judge_instances(const std::vector<Choice>& unwell,
                             const gate::PlannedWork& planned,
-                            std::int64_t now_ms,
+                            Now now,
                             ServiceSum& to) {
     const InstanceView* worst = nullptr;
     std::pair<int, std::int64_t> worst_rank;  // The older one of a rank is worse.
@@ -74,11 +83,11 @@ std::size_t judge_instances(const std::vector<Choice>& unwell,
     for (const auto& choice : unwell) {
         const auto& instance = *choice.instance;
         if (!to.drained && instance.is_drained() && instance.record.drain())
-            to.drained = describe(instance);
-        auto excuse = find_excuse(instance, planned, now_ms);
+            to.drained = describe(instance, now);
+        auto excuse = find_excuse(instance, planned, now);
         if (excuse && (to.until_ms == 0 || excuse->until_ms < to.until_ms))
             to.until_ms = excuse->until_ms;
-        const std::pair its_rank(excuse ? off_rank : rank(instance), -instance.since_ms);
+        const std::pair its_rank(excuse ? off_rank : rank(instance), -since_ms_of(instance, now));
         if (its_rank.first == off_rank) ++off;
         if (worst != nullptr && its_rank <= worst_rank) continue;
         worst = &instance;
@@ -86,7 +95,7 @@ std::size_t judge_instances(const std::vector<Choice>& unwell,
         worst_excuse = std::move(excuse);
     }
     if (worst == nullptr) return off;
-    to.worst = describe(*worst);
+    to.worst = describe(*worst, now);
     if (worst_excuse) {
         to.worst.why = std::move(worst_excuse->why);
         to.worst.until_ms = worst_excuse->end_ms();
@@ -99,7 +108,6 @@ std::size_t judge_instances(const std::vector<Choice>& unwell,
 
 // Says that the floor holds, or suggests one if most instances have failed within a minute.
 std::string describe_floor(const std::vector<Choice>& unwell, const ServiceSum& sum) {
-    constexpr std::int64_t together_ms = 60'000;
     const auto kept =
         std::ranges::count_if(unwell, [](const auto& one) { return one.instance->is_kept(); });
     if (kept > 0)
@@ -107,8 +115,9 @@ std::string describe_floor(const std::vector<Choice>& unwell, const ServiceSum& 
                (kept == 1 ? " failing instance" : " failing instances") + " in the answers";
     if (unwell.size() < 3 || 2 * sum.serving >= sum.all) return {};
     const auto together = std::ranges::count_if(unwell, [&](const auto& one) {
-        return std::abs(one.instance->since_ms - sum.worst.since_ms) < together_ms &&
-               !one.instance->is_starting() && may_be_kept(*one.instance) &&
+        const auto apart = SteadyTime(one.instance->changed_at) - sum.worst.changed_at;
+        return std::chrono::abs(apart) < std::chrono::minutes(1) && !one.instance->is_starting() &&
+               may_be_kept(*one.instance) &&
                !one.instance->record.meta().contains(std::string(catalog::floor_key));
     });
     if (together < 3 || 2 * static_cast<std::size_t>(together) <= sum.all) return {};
@@ -136,7 +145,7 @@ ServiceSum sum_up(const catalog::ServiceView& service,
                   const verdict::Question& question,
                   const expectations::Expectation& expectation,
                   const gate::PlannedWork& planned,
-                  std::int64_t now_ms) {
+                  Now now) {
     const auto& instances = service.instances;
     ServiceSum sum{.serving = instances.size(), .all = instances.size()};
     sum.expected = expectation.number().value_or(0);
@@ -146,7 +155,7 @@ ServiceSum sum_up(const catalog::ServiceView& service,
         if (instance.state() != catalog::State::passing) unwell.push_back({.instance = &instance});
     if (!is_short && unwell.empty()) return sum;
     sum.serving = count_serving(unwell, sum.all - unwell.size(), question);
-    const auto off = judge_instances(unwell, planned, now_ms, sum);
+    const auto off = judge_instances(unwell, planned, now, sum);
     if (is_short && !sum.has_fault) sum.worst = describe_lack(sum, expectation.short_ms);
     if (sum.has_fault) sum.floor = describe_floor(unwell, sum);
     const auto wanted = std::max(sum.all, sum.expected) - off;

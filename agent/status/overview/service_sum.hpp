@@ -39,8 +39,9 @@ struct Worst {
     std::string host;
     std::string why;
     std::int64_t since_ms = 0;
-    std::int64_t until_ms = 0;  // when it ends by itself; 0: not known
-    bool is_of_host = false;    // its whole host is out of service on purpose
+    std::int64_t until_ms = 0;   // when it ends by itself; 0: not known
+    bool is_of_host = false;     // its whole host is out of service on purpose
+    CoarseTime changed_at = {};  // as in InstanceView
 
     bool operator==(const Worst&) const = default;
 };
@@ -70,6 +71,6 @@ ServiceSum sum_up(const catalog::ServiceView& service,
                   const verdict::Question& question,
                   const expectations::Expectation& expectation = {},
                   const gate::PlannedWork& planned = {},
-                  std::int64_t now_ms = 0);
+                  Now now = {});
 
 }  // namespace agent::overview

@@ -4,7 +4,6 @@
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/failover/exclusive.hpp"
 #include "agent/discovery/failover/harm.hpp"
-#include "agent/status/overview/grace_period.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -148,23 +147,20 @@ void describe_failover(const failover::Failover& failover, Line& line) {
 
 }  // namespace
 
-void SiteLines::apply(const catalog::Publication& publication, std::int64_t now_ms) {
-    if (std::exchange(sites_, publication.sites) != publication.sites) note_moves(now_ms);
+void SiteLines::apply(const catalog::Publication& publication, Now now) {
+    const auto before = std::exchange(sites_, publication.sites);
+    if (before != sites_) note_moves(now, before != nullptr);
     has_all_services_ = publication.directory == nullptr;
     failovers_.apply(publication);
 }
 
 // The time of a choice may lie in the future: it is by another site's clock, and later than all
 // earlier choices.
-void SiteLines::note_moves(std::int64_t now_ms) {
-    auto earlier = std::exchange(moves_began_ms_, {});
+void SiteLines::note_moves(Now now, bool is_news) {
+    moves_.forget_unused();
     if (!sites_) return;
-    for (const auto& rule : sites_->rules) {
-        if (!rule.active || !rule.active->is_moving()) continue;
-        const Choice choice(rule.active->service, rule.active->at_ms);
-        moves_began_ms_.insert(earlier.extract(choice));
-        moves_began_ms_.try_emplace(choice, std::min(rule.active->at_ms, now_ms));
-    }
+    for (const auto& rule : sites_->rules)
+        if (rule.active && rule.active->is_moving()) moves_.note(rule.active->at_ms, now, is_news);
 }
 
 bool SiteLines::is_stood_in_for(const Line& line) const {
@@ -208,9 +204,9 @@ void SiteLines::excuse_drained(Overview& of) const {
 
 void SiteLines::add_outage(const sites::ActiveSite& active,
                            Line line,
-                           std::int64_t now_ms,
+                           Now now,
                            Overview& to) const {
-    constexpr std::int64_t move_lasts_ms = 20'000;  // besides its pause
+    constexpr std::chrono::seconds move_lasts{20};  // besides its pause
     const auto service = failovers_.find_whole(active.service);
     if (!service) return;  // Its own lines tell all.
     if (active.is_moving()) {
@@ -219,10 +215,10 @@ void SiteLines::add_outage(const sites::ActiveSite& active,
         const bool is_stuck = !silent.empty() && !active.is_forced;
         if (is_stuck) why += fmt::format(", and the move waits for {}", fmt::join(silent, ", "));
         line = rule_line(std::move(line), "move_unfinished", std::move(why), active);
-        line.since_ms = moves_began_ms_.at({active.service, active.at_ms});
-        const std::chrono::milliseconds lasts(active.pause_ms + move_lasts_ms);
-        if (!is_stuck && is_in_grace_period(now_ms, line.since_ms, lasts))
-            line.until_ms = line.since_ms + lasts.count();
+        const auto began = moves_.find(active.at_ms, now);
+        const auto ends = began + std::chrono::milliseconds(active.pause_ms) + move_lasts;
+        line.since_ms = now.day_ms_at(began);
+        if (!is_stuck && now.steady < ends) line.until_ms = now.day_ms_at(ends);
     } else {
         const auto defect = failover::find_defect(active.site, service.get(), *sites_);
         // A drained site still answers with its own instances.
@@ -292,7 +288,7 @@ bool SiteLines::has_exclusive_rule() const {
                                          [](const auto& rule) { return rule.active.has_value(); });
 }
 
-void SiteLines::add_exclusive(const FindService& find, std::int64_t now_ms, Overview& to) const {
+void SiteLines::add_exclusive(const FindService& find, Now now, Overview& to) const {
     if (!sites_) return;
     add_missing_rules(find, to);
     for (const auto& rule : sites_->rules) {
@@ -300,7 +296,7 @@ void SiteLines::add_exclusive(const FindService& find, std::int64_t now_ms, Over
         const auto line = find(rule.service);
         if (!line) continue;
         const auto& active = *rule.active;
-        add_outage(active, *line, now_ms, to);
+        add_outage(active, *line, now, to);
         add_outsiders(active, *line, to);
         if (active.differed.empty()) continue;
         auto why = fmt::format("the sites disagreed: for a time {}. Look for lost writes, and then "

@@ -24,8 +24,9 @@ struct ContainersFollowed : testing::Test {
     using Outputs = std::map<std::string, std::string>;  // by service id; empty: it passes
 
     void take(const ContainerNews& news) {
-        followed.take(
-            news, now_ms, std::chrono::steady_clock::time_point(std::chrono::milliseconds(now_ms)));
+        followed.take(news,
+                      now_ms + step_ms,
+                      std::chrono::steady_clock::time_point(std::chrono::milliseconds(now_ms)));
         probe();
     }
     void put() { take({.changed = {web}}); }
@@ -72,6 +73,7 @@ struct ContainersFollowed : testing::Test {
     [[nodiscard]] static Outputs only(const std::string& output) { return {{"web1", output}}; }
 
     std::int64_t now_ms = 1'000'000;
+    std::int64_t step_ms = 0;  // of the time of day
     Container web{.id = "1",
                   .name = "web1",
                   .labels = {{"roster.name", "web"}},
@@ -195,6 +197,17 @@ TEST_F(ContainersFollowed, one_that_ignores_the_signal_comes_back) {
     web.told_to_stop_ms = now_ms + 1;
     put();
     wait(300'001);
+    EXPECT_EQ(outputs, only(""));
+}
+
+TEST_F(ContainersFollowed, the_time_to_stop_keeps_its_length_when_the_clock_steps) {
+    web.told_to_stop_ms = now_ms;
+    put();
+    step_ms = 86'400'000;
+    wait(299'000);
+    EXPECT_EQ(outputs, only("stopping"));
+    step_ms = -86'400'000;
+    wait(1000);
     EXPECT_EQ(outputs, only(""));
 }
 

@@ -10,7 +10,8 @@
 namespace agent::host {
 namespace {
 
-using namespace std::chrono_literals;
+using std::chrono_literals::operator""h;
+using std::chrono_literals::operator""s;
 
 TEST(BootStamp, a_step_of_the_time_of_day_does_not_change_an_age) {
     SetClocks clocks;
@@ -19,12 +20,21 @@ TEST(BootStamp, a_step_of_the_time_of_day_does_not_change_an_age) {
     clocks.running = 12s;
     clocks.error = 24h;
 
-    EXPECT_EQ(stored, "5000@first/1");
+    EXPECT_EQ(stored, "5000@first");
     EXPECT_EQ(parse_boot_stamp(stored).age_at(boot_stamp(clocks)), 7s);
 }
 
 TEST(BootStamp, a_moment_of_another_boot_has_no_age) {
-    EXPECT_EQ(parse_boot_stamp("5000@earlier/1").age_at(boot_stamp(SetClocks())), std::nullopt);
+    EXPECT_EQ(parse_boot_stamp("5000@earlier").age_at(boot_stamp(SetClocks())), std::nullopt);
+}
+
+TEST(BootStamp, the_restart_of_a_container_is_no_boot) {
+    SetClocks clocks;
+    const auto before = boot_stamp(clocks);
+    clocks.boot = "first/2";
+    clocks.running = 3s;
+
+    EXPECT_EQ(before.age_at(boot_stamp(clocks)), 3s);
 }
 
 TEST(BootStamp, an_unreadable_moment_has_no_age) {

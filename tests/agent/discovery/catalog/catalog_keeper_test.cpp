@@ -1,6 +1,7 @@
 #include "agent/discovery/catalog/catalog_keeper.hpp"
 
 #include "tests/support/publications.hpp"
+#include "tests/support/set_clocks.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <gtest/gtest.h>
@@ -27,10 +28,7 @@ struct CatalogKeeperTest : testing::Test {
         return found;
     }
     [[nodiscard]] CatalogKeeperOptions options(const std::string& ensemble) const {
-        return {directory / "catalog",
-                ensemble,
-                [] { return 42; },
-                [] {
+        return {directory / "catalog", ensemble, clocks, [] {
                     SavedCatalog catalog;
                     catalog.index = CatalogIndex{7};
                     return [catalog] { return catalog; };
@@ -39,6 +37,7 @@ struct CatalogKeeperTest : testing::Test {
 
     const coord::TemporaryDirectory directory;
     boost::asio::io_context io;
+    SetClocks clocks;
 };
 
 TEST_F(CatalogKeeperTest, the_next_start_has_what_was_known_at_the_end) {
@@ -48,8 +47,32 @@ TEST_F(CatalogKeeperTest, the_next_start_has_what_was_known_at_the_end) {
 
     ASSERT_TRUE(found);
     EXPECT_EQ(found->index, CatalogIndex{7});
-    EXPECT_EQ(found->saved_ms, 42);
+    EXPECT_EQ(found->saved_ms, SetClocks::noon_ms);
     EXPECT_TRUE(load("zk1:2181")) << "a confirmed catalog can be loaded again";
+}
+
+TEST_F(CatalogKeeperTest, a_step_of_the_clock_does_not_change_the_age) {
+    run(support::publication(7));
+    clocks.running = std::chrono::minutes(1);
+
+    for (const int hours : {24, -24}) {
+        clocks.error = std::chrono::hours(hours);
+        const auto found = load("zk1:2181").value();
+        EXPECT_EQ(found.age_min, clocks.running);
+        EXPECT_EQ(found.likely_age, clocks.running);
+    }
+}
+
+TEST_F(CatalogKeeperTest, after_a_boot_only_the_time_since_the_boot_is_certain) {
+    run(support::publication(7));
+    clocks.boot = "second/1";
+    clocks.running = std::chrono::minutes(1);
+    clocks.error = std::chrono::hours(24);
+
+    const auto found = load("zk1:2181").value();
+
+    EXPECT_EQ(found.age_min, clocks.running);
+    EXPECT_EQ(found.likely_age, clocks.running + clocks.error);
 }
 
 TEST_F(CatalogKeeperTest, a_catalog_that_was_never_complete_is_not_saved) {

@@ -1,5 +1,7 @@
 #include "agent/discovery/catalog/catalog_tree.hpp"
 
+#include "tests/support/now_at.hpp"
+
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -14,6 +16,8 @@ namespace agent::catalog {
 namespace {
 
 // Znodes without an ensemble; each has a zxid of its own.
+constexpr std::int64_t core_ms = 1'000'000;  // what the agent takes for the core's time
+
 class CatalogTreeTest : public testing::Test {
 protected:
     CatalogTreeTest() {
@@ -31,7 +35,7 @@ protected:
     }
     void settle() { tree.settled(coord::Zxid{zxid}, coord::Zxid{zxid}, true, now); }
 
-    CatalogTree tree;
+    CatalogTree tree{{.clock_ms = [] { return core_ms; }}};
     std::shared_ptr<const Publication> last;
     std::int64_t zxid = 0;
     std::int64_t now_ms = 0;
@@ -209,6 +213,27 @@ TEST_F(CatalogTreeTest, says_nothing_of_what_came_and_went_between_two_publicati
     EXPECT_TRUE(last->nodes.empty());
 }
 
+TEST_F(CatalogTreeTest, dates_news_by_its_own_clock_and_only_missed_changes_by_their_znodes) {
+    const auto register_at = [&](const std::string& service, std::int64_t stamp_ms) {
+        now_ms = stamp_ms;
+        put("/services/" + service + "/a@host1", R"({"name":"x","serviceId":"a","node":"host1"})");
+        settle();
+        return tree.find_service(service)->instances[0].changed_at;
+    };
+    now = support::now_at(60'000).steady;
+    tree.set_connected(true);
+    EXPECT_EQ(register_at("missed", core_ms - 20'000), support::coarse_at(40'000));
+    EXPECT_EQ(register_at("behind", core_ms - support::one_day.count()),
+              support::coarse_at(60'000));
+    EXPECT_EQ(register_at("ahead", core_ms + support::one_day.count()), support::coarse_at(60'000));
+    EXPECT_EQ(register_at("missed", core_ms), support::coarse_at(40'000))
+        << "its state is the same";
+
+    tree.set_connected(false);
+    tree.set_connected(true);
+    EXPECT_EQ(register_at("meanwhile", core_ms - 5000), support::coarse_at(55'000));
+}
+
 TEST_F(CatalogTreeTest, knows_since_when_an_instance_is_in_its_state) {
     const std::string path = "/services/web/a@host1";
     const auto since = [&] { return last->services.at(0).after->instances[0].since_ms; };
@@ -359,7 +384,8 @@ TEST_F(LostHost, is_judged_anew_after_a_restart) {
     tree.save(saved);
     for (const auto age : {std::chrono::minutes(1), std::chrono::minutes(11)}) {
         CatalogTree next_tree;
-        next_tree.restore(saved, std::chrono::milliseconds(age).count());
+        saved.age_min = age;
+        next_tree.restore(saved);
         EXPECT_EQ(next_tree.find_service("web")->instances[0].hold(), Hold::none);
 
         next_tree.settled(next(), coord::Zxid{zxid}, true, now);
@@ -420,8 +446,8 @@ protected:
         settle();
         SavedCatalog saved;
         tree.save(saved);
-        saved.saved_ms = 1000;
-        restored = next_tree.restore(saved, 61'000);
+        saved.age_min = saved.likely_age = std::chrono::minutes(1);
+        restored = next_tree.restore(saved);
         next_tree.subscribe([this](const auto& publication) { last = publication; });
     }
     void put_again(const std::string& path, const std::string& data) {

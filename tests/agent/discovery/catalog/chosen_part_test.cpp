@@ -163,7 +163,7 @@ TEST_F(ChosenPartTest, goes_on_with_what_was_saved) {
 
     EXPECT_THAT(services, ElementsAre("db"));
     EXPECT_THAT(nodes, ElementsAre("host1"));
-    EXPECT_TRUE(next.restore(read, 0)->directory->contains("web-2"));
+    EXPECT_TRUE(next.restore(read)->directory->contains("web-2"));
     EXPECT_EQ(read.asked, saved.asked);
 }
 

@@ -1,5 +1,6 @@
 #include "agent/discovery/gate/restart_order.hpp"
 
+#include "tests/support/now_at.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -17,7 +18,8 @@ struct RestartOrder : testing::Test {
             "web", {{.node = support::make_node("h1", "10.0.0.1"), .health = health}});
         AllPermits held;
         if (is_held) held.push_back(std::make_shared<HostPermits>(HostPermits{"h1", {permit}}));
-        return find_earlier_restarts(restart, held, web.get(), now_ms);
+        return find_earlier_restarts(
+            restart, held, web.get(), now_ms, support::now_at(now_ms).steady);
     }
 
     const Names first{"web-1@h1"};
@@ -36,7 +38,7 @@ TEST_F(RestartOrder, waits_for_a_holder_even_while_it_still_serves) {
 TEST_F(RestartOrder, remembers_an_instance_until_it_has_served_for_a_while) {
     restart.earlier = first;
 
-    EXPECT_EQ(find_earlier_restarts(restart, {}, nullptr, later_ms), first) << "it is gone";
+    EXPECT_EQ(find_earlier_restarts(restart, {}, nullptr, later_ms, {}), first) << "it is gone";
     EXPECT_EQ(find(Health::critical, later_ms, false), first);
     EXPECT_EQ(find(Health::passing, 100, false), first);
     EXPECT_EQ(find(Health::passing, later_ms, false), Names());

@@ -1,5 +1,6 @@
 #include "agent/discovery/gate/rule.hpp"
 
+#include "tests/support/now_at.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -39,7 +40,8 @@ protected:
                       [this](const auto&) { return expected; },
                       1000,
                       settling,
-                      unreached});
+                      unreached,
+                      support::now_at(1000).steady});
     }
     [[nodiscard]] bool may_go() const { return verdict().may_go(); }
 

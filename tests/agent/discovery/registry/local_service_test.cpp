@@ -53,7 +53,8 @@ TEST(LocalService, belongs_to_its_user_and_its_unit_unless_a_file_declares_it) {
 }
 
 TEST(LocalService, keeps_the_status_and_the_credentials_of_a_check) {
-    SavedCheck saved{.check = {test_ttl_check("c"), {Health::warning, "slow"}}, .ttl_since_ms = 7};
+    SavedCheck saved{.check = {test_ttl_check("c"), {Health::warning, "slow"}},
+                     .reported = {7, host::parse_boot_stamp("5@boot")}};
     saved.check.definition.source = Source::config;
     saved.check.definition.header = {{"Authorization", "secret"}};
 
@@ -61,7 +62,8 @@ TEST(LocalService, keeps_the_status_and_the_credentials_of_a_check) {
 
     ASSERT_TRUE(again.value) << again.error;
     EXPECT_EQ(again.value->check, saved.check);
-    EXPECT_EQ(again.value->ttl_since_ms, 7);
+    EXPECT_EQ(again.value->reported.day_ms, 7);
+    EXPECT_EQ(again.value->reported.stamp, saved.reported.stamp);
 }
 
 TEST(LocalService, a_line_that_makes_no_sense_is_an_error) {

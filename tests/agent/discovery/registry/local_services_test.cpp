@@ -391,6 +391,24 @@ TEST_F(RegistrationsTest, the_time_to_live_goes_on_while_the_agent_is_down) {
     EXPECT_EQ(again.ttl_left("service:web-1", 9'000), 30s) << "the clock was set back";
 }
 
+TEST_F(RegistrationsTest, the_time_to_live_ignores_the_time_of_day_and_ends_with_a_boot) {
+    using std::chrono_literals::operator""s;
+    auto now = host::parse_boot_stamp("2000@first");
+    ASSERT_FALSE(put(web(1)));
+    state_.set_boot_clock([&] { return now; });
+    state_.restart_ttl("service:web-1", 100'000'000);
+    Registrations again(test_node("host1"), 10, 100);
+    again.set_boot_clock([&] { return now; });
+
+    again.restore(lines());
+
+    now.time += 5s;
+    EXPECT_EQ(again.ttl_left("service:web-1", 200'000'000), 25s);
+    EXPECT_EQ(again.ttl_left("service:web-1", 1), 25s);
+    now.boot_id = "second";
+    EXPECT_EQ(again.ttl_left("service:web-1", 100'000'000), 0s);
+}
+
 TEST_F(RegistrationsTest, the_status_of_a_check_that_is_not_there_is_nothing) {
     EXPECT_EQ(state_.set_status("x", {}), StatusChange::none);
     ASSERT_FALSE(state_.put_check(test_ttl_check("c"), Source::api, now_));

@@ -110,7 +110,7 @@ TEST_F(RetiredHost, is_not_held_by_an_agent_that_did_not_run_meanwhile) {
     run_task(io_, retire_host(nearby.client(), "far", 200ms));
 
     catalog::Catalog late(nearby.client(), {.prober = prober.get()});
-    late.restore(saved, 0);
+    late.restore(saved);
     ASSERT_EQ(late.find_service("web")->instances.size(), 1U);
     late.start();
 

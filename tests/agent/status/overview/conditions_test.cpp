@@ -24,9 +24,9 @@ TEST(Conditions, names_everything_in_fixed_words) {
         .disks = {disk(0), {"/", 10'000, 300}},
         .clock_ahead_ms = -90'000,
         .metrics = {metric("roster_client_tls_certificate_expiry_seconds", now_s + 3 * day_s),
-                    metric("roster_backup_last_success_timestamp_seconds", now_s - 3 * day_s),
                     metric("roster_backup_interval_seconds", day_s)},
-        .now_ms = now_ms};
+        .now_ms = now_ms,
+        .backup_age = std::chrono::days(3)};
 
     EXPECT_EQ(note_conditions(notes, {}),
               (Conditions{
@@ -99,7 +99,8 @@ TEST(Conditions, names_the_certificate_that_expires_first) {
     const HostNotes notes{
         .metrics = {metric("roster_client_tls_certificate_expiry_seconds", now_s + 3 * day_s),
                     metric("roster_http_tls_certificate_expiry_seconds", now_s + day_s)},
-        .now_ms = now_ms};
+        .now_ms = now_ms,
+        .backup_age = std::chrono::days(3)};
 
     EXPECT_EQ(note_conditions(notes, {}).at("certificate_ending"),
               "its certificate for HTTPS expires on 2026-12-24");

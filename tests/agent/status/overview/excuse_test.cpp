@@ -2,6 +2,7 @@
 
 #include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/service_sum.hpp"
+#include "tests/support/now_at.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -41,7 +42,8 @@ protected:
     support::Instance good{.node = host};
     support::Instance failing{.node = host, .health = Health::critical};
     std::int64_t now_ms = 1000;
-    Picture picture{{}, [this] { return now_ms; }};
+    std::chrono::milliseconds clock_step{0};
+    Picture picture{{}, [this] { return support::now_at(now_ms, clock_step); }};
 };
 
 TEST_F(ExcuseTest, a_start_that_cannot_be_reached_is_not_under_way) {
@@ -49,12 +51,12 @@ TEST_F(ExcuseTest, a_start_that_cannot_be_reached_is_not_under_way) {
     reach.definition.id = std::string(reach_check_prefix) + "web-1";
     reach.status.health = Health::critical;
     reach.status.output = "why";
-    EXPECT_FALSE(sum_up(starting(reach), {}, {}, {}, 1'000'000).is_under_way);
-    EXPECT_TRUE(sum_up(starting(reach), {}, {}, {}, 1'000'000).has_failed_start);
+    EXPECT_FALSE(sum_up(starting(reach), {}, {}, {}, support::now_at(1'000'000)).is_under_way);
+    EXPECT_TRUE(sum_up(starting(reach), {}, {}, {}, support::now_at(1'000'000)).has_failed_start);
 
     reach.definition.start_period = std::chrono::seconds(30);
-    EXPECT_TRUE(sum_up(starting(reach), {}, {}, {}, 1'000'000).is_under_way);
-    EXPECT_FALSE(sum_up(starting(reach), {}, {}, {}, 1'000'000).has_failed_start);
+    EXPECT_TRUE(sum_up(starting(reach), {}, {}, {}, support::now_at(1'000'000)).is_under_way);
+    EXPECT_FALSE(sum_up(starting(reach), {}, {}, {}, support::now_at(1'000'000)).has_failed_start);
 }
 
 TEST_F(ExcuseTest, planned_work_is_no_problem_until_its_deadline) {
@@ -186,24 +188,63 @@ TEST_F(ExcuseTest, a_start_lasts_as_long_as_the_checks_say) {
     EXPECT_FALSE(picture.look().is_well()) << "it has reported a failure";
 }
 
-TEST_F(ExcuseTest, a_clock_that_steps_back_does_not_prolong_a_start) {
-    for (const auto kind : {CheckKind::tcp, CheckKind::systemd}) {
+TEST_F(ExcuseTest, a_start_keeps_its_length_and_its_age_when_the_clock_steps) {
+    for (const auto step : {support::one_day, -support::one_day}) {
         Check check;
-        check.definition.kind = kind;
-        check.status.output = "activating";
+        check.definition.kind = CheckKind::tcp;
         auto web = starting(check);
-        now_ms = 7'200'000;
-        support::edit(web)->at(0).since_ms = now_ms;
+        support::edit(web)->at(0).since_ms = now_ms + clock_step.count();
+        support::edit(web)->at(0).changed_at = support::coarse_at(now_ms);
         show(web);
-        EXPECT_TRUE(picture.look().is_well());
 
-        now_ms -= 5'000;
-        EXPECT_TRUE(picture.take_deadline());
-        EXPECT_TRUE(picture.look().is_well());
+        clock_step += step;
+        now_ms += 14'000;
+        EXPECT_EQ(picture.look().on_purpose.at(0).until_ms, now_ms + clock_step.count() + 1000);
 
-        now_ms -= 3'600'000;
-        EXPECT_FALSE(picture.look().is_well());
+        now_ms += 1000;
+        EXPECT_EQ(picture.look().wrong.at(0).since_ms, now_ms + clock_step.count() - 15'000);
     }
+}
+
+TEST_F(ExcuseTest, the_stop_of_an_agent_counts_from_when_it_is_seen_whatever_the_clocks_say) {
+    show({good});
+    now_ms += 60'000;
+    bulletins::Bulletins told;
+    told.hosts.absent = {{.node = "up",
+                          .why = bulletins::Absence::stopped,
+                          .since_ms = -support::one_day.count(),
+                          .stays_up = true}};
+    picture.apply(told);
+
+    clock_step = support::one_day;
+    now_ms += 9'000;
+    picture.apply(told);
+    EXPECT_TRUE(picture.look().is_well());
+
+    clock_step = -support::one_day;
+    now_ms += 1000;
+    EXPECT_EQ(picture.look().wrong.at(0).problem, agent_is_stopped);
+}
+
+TEST_F(ExcuseTest, a_problem_keeps_its_age_over_several_steps_of_the_clock) {
+    const auto age_ms = [this](std::size_t line) {
+        return now_ms + clock_step.count() - picture.look().wrong.at(line).since_ms;
+    };
+    show({good});
+    OwnState own{.node = "host1", .problems = {{.name = "old", .text = "a", .since_ms = now_ms}}};
+    picture.apply(own);
+
+    now_ms += 5000;
+    clock_step = -support::one_day;
+    own.problems.push_back({.name = "new", .text = "b", .since_ms = now_ms + clock_step.count()});
+    picture.apply(own);
+    now_ms += 2000;
+    EXPECT_EQ(age_ms(0), 7000);
+    EXPECT_EQ(age_ms(1), 2000);
+
+    clock_step = support::one_day;
+    EXPECT_EQ(age_ms(0), 7000);
+    EXPECT_EQ(age_ms(1), 2000);
 }
 
 TEST_F(ExcuseTest, a_unit_may_restart_for_a_while_unless_it_has_failed) {

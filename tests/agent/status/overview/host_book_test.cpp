@@ -1,5 +1,7 @@
 #include "agent/status/overview/host_book.hpp"
 
+#include "tests/support/now_at.hpp"
+
 #include <gtest/gtest.h>
 
 namespace agent::overview {
@@ -9,13 +11,36 @@ constexpr std::int64_t now = 1'000'000'000'000;
 const SeenHost seen{.id = "id-1", .address = "10.0.0.1", .version = "0.3.0", .services = {"web"}};
 const HostRecord present{"id-1", "10.0.0.1", "0.3.0", Presence::here, 5};
 
+// A master that has just taken over knows no ages yet.
+auto first_review(const HostRecords& known,
+                  const SeenHosts& here,
+                  const SeenHosts& gone,
+                  Judged judged,
+                  std::int64_t now_ms) {
+    Ages ages;
+    return overview::review(known, here, gone, judged, support::now_at(now_ms), ages);
+}
+
+TEST(HostBook, an_absent_host_is_kept_for_its_time_whatever_the_clock_does) {
+    const HostRecords lost{{"a", {.state = Presence::lost, .since_ms = now}}};
+    const auto kept_ms = std::chrono::milliseconds(absent_hosts_kept).count();
+    Ages ages;
+    const auto is_forgotten = [&](Now at) {
+        return overview::review(lost, {}, {}, Judged::all, at, ages).contains("a");
+    };
+
+    EXPECT_FALSE(is_forgotten(support::now_at(now)));
+    EXPECT_FALSE(is_forgotten(support::now_at(now + kept_ms, support::one_day)));
+    EXPECT_TRUE(is_forgotten(support::now_at(now + kept_ms + 1, -support::one_day)));
+}
+
 TEST(HostBook, a_new_host_is_written_once) {
-    const auto changes = review({}, {{"host1", seen}}, {}, Judged::all, now);
+    const auto changes = first_review({}, {{"host1", seen}}, {}, Judged::all, now);
 
     ASSERT_EQ(changes.size(), 1U);
     EXPECT_EQ(changes.at("host1")->since_ms, now);
     EXPECT_TRUE(
-        review({{"host1", *changes.at("host1")}}, {{"host1", seen}}, {}, Judged::all, now + 9)
+        first_review({{"host1", *changes.at("host1")}}, {{"host1", seen}}, {}, Judged::all, now + 9)
             .empty());
 }
 
@@ -25,13 +50,13 @@ TEST(HostBook, a_host_that_went_is_lost_unless_it_said_so) {
     const HostRecords known{{"a", present}, {"b", present}, {"c", present}};
 
     const SeenHosts gone{{"a", seen}, {"b", leaving}};
-    const auto changes = review(known, {}, gone, Judged::all, now);
+    const auto changes = first_review(known, {}, gone, Judged::all, now);
 
     EXPECT_EQ(changes.at("a")->state, Presence::lost);
     EXPECT_EQ(changes.at("a")->services, seen.services);
     EXPECT_EQ(changes.at("b")->state, Presence::stopped);
     EXPECT_EQ(changes.at("c")->state, Presence::lost) << "it was lost before this master took over";
-    EXPECT_FALSE(review(known, {}, gone, Judged::seen_leaving, now).contains("c"))
+    EXPECT_FALSE(first_review(known, {}, gone, Judged::seen_leaving, now).contains("c"))
         << "it may still connect";
 }
 
@@ -39,18 +64,20 @@ TEST(HostBook, tells_that_a_host_runs_without_its_agent) {
     auto leaving = seen;
     leaving.is_leaving = leaving.stays_up = true;
 
-    const auto record = review({{"a", present}}, {}, {{"a", leaving}}, Judged::all, now).at("a");
+    const auto record =
+        first_review({{"a", present}}, {}, {{"a", leaving}}, Judged::all, now).at("a");
 
     const auto read = decode_host(encode(record.value())).value.value();
     EXPECT_TRUE(list_absent({{"a", read}}, {}).absent.at(0).stays_up);
-    EXPECT_FALSE(review({{"a", read}}, {{"a", seen}}, {}, Judged::all, now).at("a")->stays_up);
+    EXPECT_FALSE(
+        first_review({{"a", read}}, {{"a", seen}}, {}, Judged::all, now).at("a")->stays_up);
 }
 
 TEST(HostBook, a_host_that_comes_back_is_here_again) {
     HostRecord lost = present;
     lost.state = Presence::lost;
 
-    const auto changes = review({{"host1", lost}}, {{"host1", seen}}, {}, Judged::all, now);
+    const auto changes = first_review({{"host1", lost}}, {{"host1", seen}}, {}, Judged::all, now);
 
     EXPECT_EQ(changes.at("host1")->state, Presence::here);
     EXPECT_EQ(changes.at("host1")->since_ms, now);
@@ -63,7 +90,7 @@ TEST(HostBook, forgets_a_host_after_three_days_and_the_former_name_of_one_at_onc
     lost.id = "id-2";
     const HostRecords known{{"old", lost}, {"former", present}};
 
-    const auto changes = review(known, {{"host1", seen}}, {}, Judged::all, now);
+    const auto changes = first_review(known, {{"host1", seen}}, {}, Judged::all, now);
 
     EXPECT_FALSE(changes.at("old"));
     EXPECT_FALSE(changes.at("former"));
@@ -77,12 +104,14 @@ TEST(HostBook, a_host_that_is_revoked_is_no_longer_lost) {
     SeenHost revoked;
     revoked.is_revoked = true;
 
-    const auto changes = review({{"a", lost}}, {}, {{"a", revoked}}, Judged::seen_leaving, now);
+    const auto changes =
+        first_review({{"a", lost}}, {}, {{"a", revoked}}, Judged::seen_leaving, now);
 
     ASSERT_TRUE(changes.contains("a"));
     EXPECT_EQ(changes.at("a")->state, Presence::revoked);
     EXPECT_EQ(changes.at("a")->services, lost.services);
-    EXPECT_TRUE(review({{"a", *changes.at("a")}}, {}, {{"a", revoked}}, Judged::all, now).empty());
+    EXPECT_TRUE(
+        first_review({{"a", *changes.at("a")}}, {}, {{"a", revoked}}, Judged::all, now).empty());
 }
 
 TEST(HostBook, lists_the_absent_and_counts_what_finds_no_place) {
@@ -118,14 +147,14 @@ TEST(HostBook, forgets_a_sidecar_when_it_stops_or_ten_minutes_after_it_was_lost)
     auto leaving = seen;
     leaving.is_leaving = true;
 
-    const auto changes = review(
+    const auto changes = first_review(
         {{"a", sidecar}, {"b", sidecar}}, {}, {{"a", leaving}, {"b", seen}}, Judged::all, now);
 
     EXPECT_FALSE(changes.at("a"));
     const HostRecords lost{{"b", changes.at("b").value_or(HostRecord())}};
     EXPECT_EQ(lost.at("b").state, Presence::lost);
-    EXPECT_TRUE(review(lost, {}, {}, Judged::all, now + 600'000).empty());
-    EXPECT_FALSE(review(lost, {}, {}, Judged::all, now + 600'001).at("b"));
+    EXPECT_TRUE(first_review(lost, {}, {}, Judged::all, now + 600'000).empty());
+    EXPECT_FALSE(first_review(lost, {}, {}, Judged::all, now + 600'001).at("b"));
 }
 
 }  // namespace

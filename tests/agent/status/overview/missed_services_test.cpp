@@ -1,6 +1,7 @@
 #include "agent/status/overview/missed_services.hpp"
 
 #include "agent/status/overview/picture.hpp"
+#include "tests/support/now_at.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -29,7 +30,8 @@ protected:
         .since_ms = 1, .is_established = true, .host = "a", .ended_ms = 9, .loss = "lost"};
     const support::Instance well{support::make_node("a", "10.0.0.1")};
     std::int64_t now_ms = 0;
-    Picture picture{{}, [this] { return now_ms; }};
+    std::chrono::milliseconds clock_step{0};
+    Picture picture{{}, [this] { return support::now_at(now_ms, clock_step); }};
 };
 
 TEST_F(MissedServicesTest, a_service_is_missed_until_an_instance_is_back) {
@@ -68,9 +70,10 @@ TEST_F(MissedServicesTest, an_instance_that_leaves_a_drained_host_counts_until_t
     serve("web", {well});
     EXPECT_TRUE(picture.look().is_well());
 
-    now_ms -= 3'600'000;
-    EXPECT_FALSE(picture.look().is_well()) << "the clock has stepped back";
-    now_ms += 3'600'000;
+    for (const auto step : {support::one_day, -support::one_day}) {
+        clock_step = step;
+        EXPECT_TRUE(picture.look().is_well());
+    }
 
     const auto back = show_host({});
     EXPECT_FALSE(picture.look().is_well());

@@ -10,6 +10,7 @@
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/service_sum.hpp"
+#include "tests/support/now_at.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -54,7 +55,8 @@ protected:
     support::Instance primary{.node = host, .tags = {"primary"}};
     support::Instance replica{.node = host};
     std::int64_t now_ms = 100'000;
-    Picture picture{{}, [this] { return now_ms; }};
+    std::chrono::milliseconds clock_step{0};
+    Picture picture{{}, [this] { return support::now_at(now_ms, clock_step); }};
 };
 
 TEST_F(MissingRolesTest, a_role_may_move_for_one_interval_and_is_then_a_problem) {
@@ -100,27 +102,32 @@ TEST_F(MissingRolesTest, a_new_service_has_time_to_find_its_primary) {
     EXPECT_EQ(picture.look().wrong.size(), 1U);
 }
 
-TEST_F(MissingRolesTest, a_clock_that_steps_back_does_not_prolong_the_time_after_a_restart) {
+TEST_F(MissingRolesTest, the_time_after_a_restart_keeps_its_length_when_the_clock_steps) {
     show(db({primary, replica}));
     show(db({replica}));
     now_ms += 7'200'000;
     auto restarted = *db({replica});
-    support::edit(restarted)->at(0).since_ms = now_ms;
-    EXPECT_TRUE(show(std::make_shared<const catalog::ServiceView>(restarted)).wrong.empty());
+    support::edit(restarted)->at(0).changed_at = support::coarse_at(now_ms);
+    show(std::make_shared<const catalog::ServiceView>(restarted));
 
-    now_ms -= 3'600'000;
+    clock_step = support::one_day;
+    now_ms += 14'000;
+    EXPECT_TRUE(picture.look().wrong.empty());
+    clock_step = -support::one_day;
+    now_ms += 1000;
     EXPECT_EQ(picture.look().wrong.size(), 1U);
 }
 
-TEST_F(MissingRolesTest, a_role_may_still_move_after_the_clock_has_stepped_back) {
-    const auto show_from_future = [this](const support::Instance& instance) {
-        auto view = *db({instance});
-        support::edit(view)->at(0).since_ms = now_ms + 3'600'000;
-        return show(std::make_shared<const catalog::ServiceView>(view));
-    };
-    show_from_future(primary);
+TEST_F(MissingRolesTest, the_time_for_a_move_keeps_its_length_when_the_clock_steps) {
+    show(db({primary}));
+    show(db({replica}));
 
-    EXPECT_EQ(show_from_future(replica).on_purpose.at(0).until_ms, now_ms + 5000);
+    clock_step = support::one_day;
+    now_ms += 4000;
+    EXPECT_EQ(picture.look().on_purpose.at(0).until_ms, now_ms + clock_step.count() + 1000);
+    clock_step = -support::one_day;
+    now_ms += 1000;
+    EXPECT_EQ(picture.look().wrong.at(0).since_ms, now_ms + clock_step.count() - 5000);
 }
 
 TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one_never) {
@@ -175,7 +182,7 @@ TEST_F(MissingRolesTest, a_primary_in_another_site_counts_if_the_name_leads_ther
         roles.apply({.after = catalog::make_whole("db", abroad)},
                     home.get(),
                     {.where = {catalog::Scope::plain}},
-                    now_ms);
+                    support::now_at(now_ms));
         return roles.all().contains("DB");
     };
 

@@ -1,5 +1,6 @@
 #include "agent/status/overview/service_book.hpp"
 
+#include "tests/support/now_at.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -27,26 +28,28 @@ protected:
             one.service.ephemeral = on.ephemeral;
             one.service.registered_by = on.user;
             one.registered_ms = now_ms;
-            support::set_health(support::edit(*view)->emplace_back(
-                                    PackedRecord(one), created, CatalogIndex(), now_ms),
-                                on.health);
+            catalog::InstanceView instance(PackedRecord(one), created, {}, now_ms);
+            instance.changed_at = support::coarse_at(now_ms);
+            support::set_health(instance, on.health);
+            support::edit(*view)->push_back(instance);
         }
         wait({});
     }
     void end(const std::string& loss) {
-        const SeenService seen{.end = ServiceEnd{std::exchange(view, {}), now_ms, 1, "a", loss},
+        const SeenService seen{.end = ServiceEnd{std::exchange(view, {}), now(), 1, "a", loss},
                                .sink = sink};
-        record = review(record.value_or(blank), seen, now_ms);
+        record = review(record.value_or(blank), seen, now(), ages);
     }
     void wait(std::chrono::milliseconds time) {
         now_ms += time.count();
-        record = review(record.value_or(blank), {.living = view.get(), .sink = sink}, now_ms);
+        record = review(record.value_or(blank), {.living = view.get(), .sink = sink}, now(), ages);
     }
     void command(std::uint16_t number) {
         record = record.value_or(blank);
         record->commanded = number;
         wait({});
     }
+    [[nodiscard]] Now now() const { return support::now_at(now_ms, clock_step); }
     [[nodiscard]] std::string state() const {
         if (!record) return "forgotten";
         if (record->ended_ms == 0) return "here";
@@ -57,6 +60,8 @@ protected:
     const expectations::Expectation blank{};
     const std::chrono::milliseconds over_72_hours = missed_services_kept + std::chrono::minutes(1);
     std::int64_t now_ms = 1'000'000;
+    std::chrono::milliseconds clock_step{0};
+    Ages ages;
     CatalogIndex created{};  // of the instances that see() registers
     std::shared_ptr<catalog::ServiceView> view;
     std::string sink;
@@ -76,11 +81,36 @@ TEST_F(ServiceBook, a_service_becomes_established_although_the_clock_steps_back)
     for (const auto health : {Health::critical, Health::passing}) {
         wait(std::chrono::hours(2));
         see({{.host = "a", .health = health}});
-        wait(std::chrono::hours(-1));
+        clock_step -= support::one_day;
         wait(established_after);
         end("its host was lost");
         EXPECT_EQ(state(), health == Health::passing ? "missed" : "notice");
     }
+}
+
+TEST_F(ServiceBook, a_step_forward_neither_establishes_a_service_nor_forgets_it) {
+    see({{"a"}});
+    clock_step = support::one_day;
+    wait({});
+    end("its host was lost");
+    EXPECT_EQ(state(), "notice");
+
+    clock_step += support::one_day;
+    wait(missed_services_kept);
+    EXPECT_EQ(state(), "notice");
+}
+
+TEST_F(ServiceBook, the_gate_counts_a_lost_instance_for_an_hour_whatever_the_clock_does) {
+    see({{"a"}});
+    record->lost_ms = now_ms;
+    wait({});
+
+    clock_step = support::one_day;
+    wait(std::chrono::minutes(59));
+    EXPECT_EQ(record->number_for_gate(now().day_ms), 2);
+    clock_step = -support::one_day;
+    wait(std::chrono::minutes(1));
+    EXPECT_EQ(record->number_for_gate(now().day_ms), 0);
 }
 
 TEST_F(ServiceBook, a_lost_service_is_missed_for_72_hours) {
@@ -145,10 +175,10 @@ TEST_F(ServiceBook, zero_ends_after_an_absence_that_the_record_does_not_know) {
     const auto zero = expectations::with_command(record.value(), 0, "").value();
     const auto number_if_said_at = [&](std::int64_t at, SeenService seen) {
         seen.record_written_at = at;
-        return review(zero, seen, now_ms).value().number();
+        return review(zero, seen, now(), ages).value().number();
     };
     const SeenService back{.living = view.get()};
-    const SeenService lost_again{.end = ServiceEnd{view, now_ms, 12, "a", "crash"}};
+    const SeenService lost_again{.end = ServiceEnd{view, now(), 12, "a", "crash"}};
 
     EXPECT_EQ(number_if_said_at(9, back), 3);
     EXPECT_EQ(number_if_said_at(9, lost_again), 3);

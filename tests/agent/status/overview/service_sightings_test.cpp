@@ -1,5 +1,6 @@
 #include "agent/status/overview/service_sightings.hpp"
 
+#include "tests/support/now_at.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -14,7 +15,7 @@ protected:
         auto step = support::publication(5);
         step.nodes = {{.after = host}};
         step.services = {{.after = web([](auto&) {})}};
-        sightings.apply(step, 1000);
+        sightings.apply(step, support::now_at(1000));
     }
 
     template <class Edit>
@@ -30,7 +31,7 @@ protected:
         auto step = support::publication(7);
         step.nodes = std::move(nodes);
         step.services = {support::gone_service("web")};
-        sightings.apply(step, 2000);
+        sightings.apply(step, support::now_at(2000));
     }
     void report(std::int64_t registered_ms) {
         const expectations::HostFailures failures{"a", {{"web", {registered_ms, "failed"}}}};
@@ -68,7 +69,7 @@ TEST_F(ServiceSightingsTest, a_held_instance_is_lost_too) {
     step.nodes = {support::gone_node("a")};
     step.services = {
         {.after = support::make_service("web", {{.node = host, .hold = catalog::Hold::last}})}};
-    sightings.apply(step, 2000);
+    sightings.apply(step, support::now_at(2000));
     EXPECT_TRUE(is_lost());
 }
 
@@ -76,9 +77,9 @@ TEST_F(ServiceSightingsTest, a_held_instance_is_lost_though_the_last_living_one_
     const support::Instance held{.node = support::make_node("b", ""), .hold = catalog::Hold::many};
     auto step = support::publication(7);
     step.services = {{.after = support::make_service("web", {{.node = host}, held})}};
-    sightings.apply(step, 2000);
+    sightings.apply(step, support::now_at(2000));
     step.services = {{.after = support::make_service("web", {held})}};
-    sightings.apply(step, 3000);
+    sightings.apply(step, support::now_at(3000));
 
     EXPECT_TRUE(is_lost());
 }
@@ -92,9 +93,10 @@ TEST_F(ServiceSightingsTest, the_record_says_that_the_last_but_one_was_lost_unti
         if (loses_b) step.nodes = {support::gone_node("b")};
         const auto view = support::make_service("web", instances);
         step.services = {{.after = view}};
-        sightings.apply(step, 2000);
+        sightings.apply(step, support::now_at(2000));
         const SeenService seen{.living = view.get(), .shrinking = sightings.find_shrinking("web")};
-        record = review(record, seen, 2000).value();
+        Ages ages;
+        record = review(record, seen, support::now_at(2000), ages).value();
         return record.lost_on;
     };
 
@@ -112,11 +114,12 @@ protected:
         step.nodes = {support::gone_node("a"), support::gone_node("b")};
         const auto view = support::make_service("web", instances);
         step.services = {{.after = view}};
-        sightings.apply(step, now_ms);
+        sightings.apply(step, support::now_at(now_ms));
         SeenService seen{.living = instances.empty() ? nullptr : view.get()};
         seen.end = sightings.find_end("web", nullptr);
         seen.shrinking = sightings.find_shrinking("web");
-        record = review(record, seen, now_ms).value();
+        Ages ages;
+        record = review(record, seen, support::now_at(now_ms), ages).value();
     }
     void pass(std::chrono::milliseconds time) { now_ms += time.count(); }
     void lose_both(std::chrono::minutes apart) {
@@ -148,8 +151,10 @@ TEST_F(LostInstancesTest, if_the_first_returns_the_second_counts_for_an_hour_fro
     publish({{.node = host}});
 
     pass(std::chrono::minutes(59));
+    publish({{.node = host}});
     EXPECT_EQ(record.number_for_gate(now_ms), 2);
     pass(std::chrono::minutes(1));
+    publish({{.node = host}});
     EXPECT_EQ(record.number_for_gate(now_ms), 0);
 }
 
@@ -201,7 +206,7 @@ TEST_F(ServiceSightingsTest, an_old_failure_of_another_instance_does_not_count) 
     report(600);
     auto step = support::publication(7);
     step.services = {support::gone_service("web")};
-    sightings.apply(step, 3'600'000);
+    sightings.apply(step, support::now_at(3'600'000));
     report(600);
     EXPECT_FALSE(is_lost());
 }
@@ -213,7 +218,7 @@ TEST_F(ServiceSightingsTest, an_instance_from_dns_is_lost_only_with_its_lease) {
                               record.external = true;
                               record.dns = DnsOrigin{"key", expires_ms};
                           })}};
-        sightings.apply(step, 1000);
+        sightings.apply(step, support::now_at(1000));
         remove();
         EXPECT_EQ(is_lost(), expires_ms == 1500);
     }
@@ -229,13 +234,14 @@ TEST_F(ServiceSightingsTest, an_end_is_news_until_a_later_record_has_it) {
 
 TEST_F(ServiceSightingsTest, an_end_that_nobody_saw_is_a_loss_if_the_host_was_away) {
     const auto is_loss = [this](const std::string& on, std::int64_t written_at) {
-        return !sightings.infer_end({"db", {.host = on}, 0, written_at}, 2000).loss.empty();
+        return !sightings.infer_end({"db", {.host = on}, 0, written_at}, support::now_at(2000))
+                    .loss.empty();
     };
     auto again = *host;
     again.create_index = CatalogIndex{10};
     auto step = support::publication(10);
     step.nodes = {{host, std::make_shared<const catalog::NodeView>(again)}};
-    sightings.apply(step, 2000);
+    sightings.apply(step, support::now_at(2000));
 
     EXPECT_TRUE(is_loss("b", 20));
     EXPECT_TRUE(is_loss("a", 9));

@@ -1,6 +1,7 @@
 #include "agent/status/overview/site_lines.hpp"
 
 #include "agent/status/overview/picture.hpp"
+#include "tests/support/now_at.hpp"
 #include "tests/support/whole_views.hpp"
 
 #include <gtest/gtest.h>
@@ -64,20 +65,22 @@ TEST_F(SiteLinesTest, names_closed_ports_instances_that_are_left_out_and_removed
 
 TEST_F(SiteLinesTest, a_move_that_nobody_finishes_becomes_wrong) {
     const std::int64_t now_ms = 1000;
-    const auto look_then = [&](std::int64_t at_ms) {
+    const auto look_then = [&](Now at) {
         SiteLines lines;
-        lines.apply(publish({Health::passing}), now_ms);
+        lines.apply(publish({Health::passing}), support::now_at(now_ms));
         Overview overview;
-        lines.add_exclusive([](const auto& name) { return Line{.name = name}; }, at_ms, overview);
+        lines.add_exclusive([](const auto& name) { return Line{.name = name}; }, at, overview);
         return overview;
     };
     rule() = {"web", 1, {"west", "east"}, sites::ActiveSite{"web", "west", now_ms, "west", 1500}};
     for (auto* const site : {&west(), &north()})
         site->record.report = {.choices = {rule().active.value()}};
 
-    EXPECT_EQ(told(look_then(now_ms).on_purpose), Told{"web move_unfinished"});
-    EXPECT_EQ(told(look_then(now_ms + 30'000).wrong), Told{"web move_unfinished"});
-    EXPECT_EQ(told(look_then(now_ms - 30'000).wrong), Told{"web move_unfinished"});
+    EXPECT_EQ(told(look_then(support::now_at(now_ms)).on_purpose), Told{"web move_unfinished"});
+    EXPECT_EQ(told(look_then(support::now_at(now_ms + 30'000, -support::one_day)).wrong),
+              Told{"web move_unfinished"});
+    EXPECT_EQ(told(look_then(support::now_at(now_ms, support::one_day)).on_purpose),
+              Told{"web move_unfinished"});
 }
 
 TEST_F(SiteLinesTest, a_move_whose_time_lies_in_the_future_counts_from_when_it_is_seen) {
@@ -86,7 +89,7 @@ TEST_F(SiteLinesTest, a_move_whose_time_lies_in_the_future_counts_from_when_it_i
     for (auto* const site : {&west(), &north()})
         site->record.report = {.choices = {rule().active.value()}};
     std::int64_t now_ms = 1000;
-    Picture timed{{}, [&now_ms] { return now_ms; }};
+    Picture timed{{}, [&now_ms] { return support::now_at(now_ms); }};
 
     timed.apply(publish({Health::passing}));
     EXPECT_TRUE(told(timed.look().on_purpose).contains("web move_unfinished"));
@@ -144,7 +147,7 @@ TEST_F(SiteLinesTest, the_spellings_of_a_name_are_one_service) {
 
 TEST_F(SiteLinesTest, a_service_that_planned_work_has_removed_is_well_while_a_site_stands_in) {
     SiteLines lines;
-    lines.apply(publish({}), 0);
+    lines.apply(publish({}), {});
     Overview overview;
     overview.on_purpose = {{.subject = Subject::service, .name = "web", .level = Level::down}};
 
