@@ -64,14 +64,7 @@ sites::LinksOptions links_options(const Identity& self,
             .use = std::bind_front(&remote::Exchange::use, &exchange)};
 }
 
-auto clock_offset(const Identity& self, const Knowledge& known) {
-    return [&clock = known.clock, &clocks = self.environment.clocks] {
-        return clock.now_ms() - clocks.since_boot() / std::chrono::milliseconds(1);
-    };
-}
-
-failover::SiteStoreOptions
-site_store_options(const Identity& self, const Knowledge& known, journal::Notes& notes) {
+failover::SiteStoreOptions site_store_options(const Knowledge& known, journal::Notes& notes) {
     const auto note_end = [&notes](const std::string& site) {
         return notes.make({.key = site, .what = "site undrained", .why = "its time has run out"});
     };
@@ -81,24 +74,22 @@ site_store_options(const Identity& self, const Knowledge& known, journal::Notes&
                            .what = "exclusive rule",
                            .why = failover::describe(active)});
     };
-    return {.clock_ms = known.known_clock_ms(),
-            .clock_offset_ms = clock_offset(self, known),
-            .note_end = note_end,
-            .note_choice = note_choice};
+    return {.deadlines = &known.deadlines, .note_end = note_end, .note_choice = note_choice};
 }
 
 gate::GateOptions
 gate_options(const Identity& self, const Knowledge& known, const OwnServices& own) {
     return {self.node.name,
             known.clock_ms(),
-            clock_offset(self, known),
+            [&] { return host::boot_time(self.environment.clocks); },
             [&](const auto& id) {
                 return !own.registrar.services().contains(id) ||
                        own.registrar.service_health(id) == Health::critical;
             },
             [&](const auto& service) {
                 return catalog::spellings_in_byte_order(known.expectations.records(), service);
-            }};
+            },
+            &known.deadlines};
 }
 
 }  // namespace
@@ -133,13 +124,19 @@ const Duties& build_duties(const Identity& self, const Knowledge& known, const O
         outside.prober,
         known.catalog,
         remote::ExchangeOptions{name, clock_ms, self.config.datacenter});
-    auto& site_store = parts.own<failover::SiteStore>(
-        client, known.catalog, site_store_options(self, known, notes));
+    auto& site_store =
+        parts.own<failover::SiteStore>(client, known.catalog, site_store_options(known, notes));
     auto& links =
         parts.own<sites::Links>(client, links_options(self, known, notes, exchange, site_store));
     auto& gate = parts.own<gate::Gate>(client, known.catalog, gate_options(self, known, own));
-    master.add(
-        exchange, site_store, session_keeper, known.bulletins, hosts, services, address_keeper);
+    master.add(exchange,
+               site_store,
+               session_keeper,
+               known.bulletins,
+               hosts,
+               services,
+               address_keeper,
+               known.deadlines);
     return parts.own<Duties>(master,
                              journal,
                              notes,

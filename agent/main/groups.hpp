@@ -14,6 +14,7 @@
 #include "agent/cluster/authority/host_membership.hpp"
 #include "agent/cluster/authority/server_fallback.hpp"
 #include "agent/cluster/bulletins/bulletin_store.hpp"
+#include "agent/cluster/deadlines/deadline_keeper.hpp"
 #include "agent/cluster/keys/kv.hpp"
 #include "agent/cluster/rights/acl_store.hpp"
 #include "agent/cluster/sites/links.hpp"
@@ -99,6 +100,7 @@ struct Knowledge {
     coord::Client& client;
     authority::ServerFallback* fallback;  // null unless it is a server that has joined
     coord::EnsembleClock& clock;
+    deadlines::DeadlineKeeper& deadlines;
     catalog::Catalog& catalog;
     connections::LocalAnswers& answers;
     following::Following* following;  // null: it follows all
@@ -120,8 +122,6 @@ struct Knowledge {
         return fallback != nullptr && fallback->is_away();
     }
     [[nodiscard]] std::function<std::int64_t()> clock_ms() const;  // the cluster's
-    // The same, but 0 while it is not known: nothing may expire then.
-    [[nodiscard]] std::function<std::int64_t()> known_clock_ms() const;
 };
 // Also starts DNS with the saved catalog.
 const Knowledge& build_knowledge(const Identity& self);

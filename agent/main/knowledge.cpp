@@ -176,6 +176,10 @@ const Knowledge& build_knowledge(const Identity& self) {
         wall_clock(clocks),
         [&clocks] { return clocks.since_boot(); },
         warn_of_clock);
+    // Nothing may expire while the core's time is not known.
+    const auto known_clock_ms = [&clock] { return clock.is_known() ? clock.now_ms() : 0; };
+    auto& deadlines = parts.own<deadlines::DeadlineKeeper>(
+        client, [&clocks] { return host::boot_time(clocks); }, known_clock_ms);
     auto& catalog = parts.own<catalog::Catalog>(
         client,
         catalog::CatalogOptions{.guard = self.config.guard,
@@ -196,9 +200,7 @@ const Knowledge& build_knowledge(const Identity& self) {
     auto& server_requests =
         parts.own<following::ServerRequests>(io, self.core.is_embedded(), self.servers());
     auto& kv = parts.own<keys::KvStore>(client, self.find_key_bytes_max());
-    auto& acl = parts.own<rights::AclStore>(client, self.config.datacenter, [&clock] {
-        return clock.is_known() ? clock.now_before_step_ms() : 0;
-    });
+    auto& acl = parts.own<rights::AclStore>(client, self.config.datacenter, known_clock_ms);
     auto& consul = parts.own<consul::ConsulStore>(client, kv);
     auto& bulletins = parts.own<bulletins::BulletinStore>(client, self.node.name);
     auto& expectations = parts.own<expectations::ExpectationStore>(client, self.follows_all());
@@ -216,6 +218,7 @@ const Knowledge& build_knowledge(const Identity& self) {
                                        client,
                                        fallback,
                                        clock,
+                                       deadlines,
                                        catalog,
                                        answers,
                                        following,
@@ -236,10 +239,6 @@ const Knowledge& build_knowledge(const Identity& self) {
 
 std::function<std::int64_t()> Knowledge::clock_ms() const {
     return std::bind_front(&coord::EnsembleClock::now_ms, &clock);
-}
-
-std::function<std::int64_t()> Knowledge::known_clock_ms() const {
-    return [of_core = &clock] { return of_core->is_known() ? of_core->now_ms() : 0; };
 }
 
 }  // namespace agent::main

@@ -158,7 +158,6 @@ registry::RegistrarOptions registrar_options(const config::Config& config,
     options.data_dir = config.data_dir;
     options.patience = config.coord.write_patience;
     options.clock_ms = wall_clock(clocks);
-    options.since_boot = [&clocks] { return clocks.since_boot(); };
     options.boot_clock = [&clocks, id = host::boot_stamp(clocks).boot_id] {
         return host::BootStamp{id, host::boot_time(clocks)};
     };

@@ -77,7 +77,7 @@ const OwnServices& build_own_services(const Identity& self, const Knowledge& kno
     auto& io = outside.io;
     auto of_registrar =
         registrar_options(config, outside.clocks, self.node, self.address.moved_from());
-    of_registrar.core_clock_ms = known.clock_ms();
+    of_registrar.deadlines = &known.deadlines;
     if (known.restored)
         of_registrar.saved_at = coord::Zxid{static_cast<std::int64_t>(known.restored->index)};
     auto& registrar =

@@ -230,10 +230,7 @@ void list_readers(const Groups& groups) {
     parts.add(known.bulletins);
     parts.add(known.expectations);
     parts.add(known.dynamic_names);
-    parts.make<dns_updates::LeaseReaper>(
-        self.environment.io, known.client, self.node.name, [&clock = known.clock] {
-            return clock.is_known() ? clock.now_before_step_ms() : 0;
-        });
+    parts.make<dns_updates::LeaseReaper>(known.client, known.deadlines);
     parts.make<catalog::ClonedHost>(
         self.node,
         [&](auto name) { return known.catalog.find_node(name); },
@@ -298,6 +295,7 @@ void list_writers(const Groups& groups) {
     if (!self.config.member_path.empty())
         parts.make<registry::MemberZnode>(known.client, self.config.member_path, self.node);
     if (is_server) parts.add(duties.links);
+    if (may_be_master) parts.add(known.deadlines);
     if (may_be_master) parts.add(duties.master);
     // These two stop while this agent is still the master.
     if (may_be_master) parts.add(duties.hosts);

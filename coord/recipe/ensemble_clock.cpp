@@ -21,7 +21,6 @@ constexpr milliseconds reported_min{4000};
 constexpr std::chrono::seconds wrong_look_every{20};
 constexpr milliseconds wrong_min{2000};
 constexpr std::size_t confirmations = 5;
-constexpr milliseconds step_remembered = std::chrono::hours(1);
 constexpr auto not_known = std::numeric_limits<std::int64_t>::min();
 
 }  // namespace
@@ -51,9 +50,6 @@ struct EnsembleClock::State : std::enable_shared_from_this<State> {
     [[nodiscard]] milliseconds ahead() const {
         return differing < confirmations ? milliseconds(0) : difference();
     }
-    [[nodiscard]] std::int64_t step_ms() const {
-        return since_boot_ms() < step_until_ms ? last_step_ms : 0;
-    }
     void look();
     void look_after(milliseconds pause);
     void watch_own_clock();
@@ -72,8 +68,6 @@ struct EnsembleClock::State : std::enable_shared_from_this<State> {
     milliseconds noticed{0};    // the difference, as of its last change
     std::size_t differing = 0;  // writes in a row that have found a difference
     Backoff pauses{std::chrono::seconds(1), look_every};  // between those
-    std::int64_t last_step_ms = 0;                        // of the ensemble's clock, forward
-    std::int64_t step_until_ms = 0;                       // since the boot
     bool stopped = false;
     Loop watching{client.io(), "own clock", {.every = std::chrono::seconds(1)}, [this] {
                       watch_own_clock();
@@ -141,9 +135,6 @@ void EnsembleClock::State::note(std::int64_t written_ms, std::int64_t sent, std:
     const auto known = booted_ms.load();
     if (known >= earliest && known <= latest) return;
     booted_ms = earliest + (latest - earliest) / 2;
-    if (known == not_known || std::chrono::abs(milliseconds(booted_ms - known)) < wrong_min) return;
-    last_step_ms = std::max<std::int64_t>(step_ms() + booted_ms - known, 0);
-    step_until_ms = answered + step_remembered.count();
 }
 
 void EnsembleClock::State::tell() {
@@ -174,7 +165,6 @@ void EnsembleClock::stop() {
 }
 
 std::int64_t EnsembleClock::now_ms() const { return state_->now_ms(); }
-std::int64_t EnsembleClock::now_before_step_ms() const { return now_ms() - state_->step_ms(); }
 bool EnsembleClock::is_known() const { return state_->booted_ms != not_known; }
 milliseconds EnsembleClock::ahead() const { return state_->ahead(); }
 

@@ -1,6 +1,6 @@
 #pragma once
-// The time of day by the ensemble's clock, for all times that other hosts read: when a drain, a lease or
-// a token ends. This host's clock may be wrong.
+// The time of day by the ensemble's clock, for all times of day that other hosts read, such as
+// the end of a token. This host's clock may be wrong.
 //
 // Fed by:  the ensemble, which stamps a write to the znode: at each new connection, then every ten
 //          minutes. After a step of this host's clock, at once and then with growing pauses, because
@@ -45,9 +45,6 @@ public:
 
     // Before the first answer of the ensemble, this is the time of this host's clock.
     [[nodiscard]] std::int64_t now_ms() const;
-    // The same, but for an hour after the ensemble's clock has stepped forward, without that step.
-    // For what its owner would have renewed in time.
-    [[nodiscard]] std::int64_t now_before_step_ms() const;
     // Whether now_ms() is good enough to end something.
     [[nodiscard]] bool is_known() const;
     // How far this host's clock is ahead of the ensemble's; negative: behind. Zero below two seconds.

@@ -206,6 +206,7 @@ Rcode UpdateTransaction::add(const UpdateEntry& entry,
                      : entry.record.rdata;
     made.key = format_name(octets(key.name));
     made.expires_ms = lease.count() == 0 ? 0 : now_ms_ + lease.count() * 1000;
+    made.deadline.lasts_ms = lease.count() * 1000;
     // RFC 2181 §5.2: all records of an RRset have the same TTL.
     for (auto& record : records) {
         if (record.type == type && record.is_own()) record.ttl = made.ttl;

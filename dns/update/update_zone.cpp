@@ -41,8 +41,17 @@ std::uint16_t priority_of(const agent::InstanceRecord& record) {
     return priority;
 }
 
-// Returns the later of two expiry times. 0 means never.
-std::int64_t later(std::int64_t a, std::int64_t b) { return a == 0 || b == 0 ? 0 : std::max(a, b); }
+// Whether the first lease ends after the second. One that the master has not seen has just begun.
+// The times of day decide only if the deadlines cannot.
+bool outlasts(const ZoneRecord& a, const ZoneRecord& b) {
+    if (a.expires_ms == 0 || b.expires_ms == 0) return b.expires_ms != 0;
+    const auto& first = a.deadline;
+    const auto& second = b.deadline;
+    if (first.at && second.at) return *first.at > *second.at;
+    if (second.at && first.lasts_ms >= second.lasts_ms) return true;
+    if (first.at && second.lasts_ms >= first.lasts_ms) return false;
+    return a.expires_ms > b.expires_ms;
+}
 
 }  // namespace
 
@@ -79,6 +88,7 @@ ZoneRecords UpdateZone::records_of(const agent::dns_updates::HeldInstance& held,
     if (record.dns) {
         like.key = record.dns->key;
         like.expires_ms = record.dns->expires_ms;
+        like.deadline = record.deadline;
     }
     ZoneRecords records;
     const auto& address =
@@ -121,8 +131,9 @@ ZoneRecords UpdateZone::to_records(const std::vector<agent::dns_updates::HeldIns
                 all.push_back(std::move(record));
             } else if (record.source == Source::own) {
                 auto& same = all[found->second];
-                if (same.source == Source::own) {
-                    record.expires_ms = later(record.expires_ms, same.expires_ms);
+                if (same.source == Source::own && outlasts(same, record)) {
+                    record.expires_ms = same.expires_ms;
+                    record.deadline = same.deadline;
                 }
                 same = std::move(record);
             }
@@ -141,14 +152,15 @@ ZoneRecords UpdateZone::to_records(const agent::dns_updates::DynamicName& name) 
         record.rdata = from.rdata;
         record.key = from.key;
         record.expires_ms = from.expires_ms;
+        record.deadline = from.deadline;
     }
     return records;
 }
 
 // Converts an SRV record, or an address record without one, to an instance.
-agent::InstanceRecord UpdateZone::instance_of(const std::string& service,
-                                              const ZoneRecord& record) const {
-    agent::InstanceRecord made;
+agent::Timed<agent::InstanceRecord> UpdateZone::instance_of(const std::string& service,
+                                                            const ZoneRecord& record) const {
+    agent::Timed<agent::InstanceRecord> made({}, record.deadline);
     made.external = true;
     made.service.name = service;
     made.service.meta[std::string(ttl_key)] = std::to_string(record.ttl) + "s";
@@ -184,9 +196,9 @@ agent::InstanceRecord UpdateZone::instance_of(const std::string& service,
 }
 
 // Returns the instances that these records describe, by path.
-std::map<std::string, agent::InstanceRecord>
+std::map<std::string, agent::Timed<agent::InstanceRecord>>
 UpdateZone::instances_of(const std::string& service, const ZoneRecords& records) const {
-    std::map<std::string, agent::InstanceRecord> made;
+    std::map<std::string, agent::Timed<agent::InstanceRecord>> made;
     std::map<std::string, const ZoneRecord*> addresses;  // by rdata
     std::map<std::string, const ZoneRecord*> ports;      // by rdata
     for (const auto& record : records) {
@@ -195,7 +207,7 @@ UpdateZone::instances_of(const std::string& service, const ZoneRecords& records)
             addresses.emplace(record.rdata, &record);
         }
     }
-    const auto put = [&](agent::InstanceRecord instance) {
+    const auto put = [&](agent::Timed<agent::InstanceRecord> instance) {
         auto path = agent::instance_path(service, instance.service.id, instance.node);
         made.insert_or_assign(std::move(path), std::move(instance));
     };
@@ -211,8 +223,9 @@ UpdateZone::instances_of(const std::string& service, const ZoneRecords& records)
             if (address != addresses.end()) {
                 with_port.insert(address->first);
                 instance.dns->has_address = true;
-                instance.dns->expires_ms =
-                    later(instance.dns->expires_ms, address->second->expires_ms);
+                const auto& last = outlasts(*address->second, *record) ? *address->second : *record;
+                instance.dns->expires_ms = last.expires_ms;
+                instance.deadline = last.deadline;
             }
         }
         put(std::move(instance));
@@ -263,8 +276,12 @@ void UpdateZone::add_name_change(const std::string& name,
     agent::dns_updates::DynamicName wanted{name, {}};
     for (const auto& record : records) {
         if (!record.is_own()) continue;  // It comes from the catalog.
-        wanted.records.push_back(
-            {record.type, record.ttl, record.rdata, record.key, record.expires_ms});
+        wanted.records.push_back({record.type,
+                                  record.ttl,
+                                  record.rdata,
+                                  record.key,
+                                  record.expires_ms,
+                                  record.deadline});
     }
     const auto held = view.names.find(name);
     const bool is_same =

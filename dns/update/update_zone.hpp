@@ -40,6 +40,7 @@ struct ZoneRecord {
     std::string path = {};        // of the instance; empty for a name
     // Roster 0.3.0 stored the SRV priorities 0 and 1 as "1". Later releases store 1 by omitting it.
     bool may_have_priority_0 = false;
+    agent::Deadline deadline = {};  // of its lease
 
     [[nodiscard]] bool is_own() const { return source == Source::own || source == Source::implied; }
 };
@@ -80,9 +81,9 @@ public:
 private:
     [[nodiscard]] ZoneRecords records_of(const agent::dns_updates::HeldInstance& instance,
                                          bool may_remove) const;
-    [[nodiscard]] agent::InstanceRecord instance_of(const std::string& service,
-                                                    const ZoneRecord& record) const;
-    [[nodiscard]] std::map<std::string, agent::InstanceRecord>
+    [[nodiscard]] agent::Timed<agent::InstanceRecord> instance_of(const std::string& service,
+                                                                  const ZoneRecord& record) const;
+    [[nodiscard]] std::map<std::string, agent::Timed<agent::InstanceRecord>>
     instances_of(const std::string& service, const ZoneRecords& records) const;
 
     const Grammar& grammar_;

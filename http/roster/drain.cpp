@@ -170,7 +170,7 @@ json::object encode(const DrainTarget& target) {
 // an instance that does not serve.
 struct GatedDrain {
     DrainTarget target;
-    agent::Drain drain;
+    agent::TimedDrain drain;
     agent::gate::Request request;
     agent::gate::Verdict verdict = {};
 };
@@ -365,9 +365,10 @@ coord::Task<json::array> find_holding_sinks(SinkApi& api, const DrainTarget& tar
 
 }  // namespace
 
-std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& request) {
-    agent::Drain drain{.reason = std::string(request.query("reason")),
-                       .by = request.principal->describe()};
+std::variant<agent::TimedDrain, Response> parse_drain(const Api& api, const Request& request) {
+    agent::TimedDrain drain;
+    drain.reason = request.query("reason");
+    drain.by = request.principal->describe();
     if (drain.reason.size() > agent::registry::reason_bytes_max)
         return plain(400,
                      "The reason exceeds " + std::to_string(agent::registry::reason_bytes_max) +
@@ -382,6 +383,7 @@ std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& 
                          "Invalid value for until: it must be a duration such as 2h, or a time "
                          "within the next ten years");
         drain.until_ms = *until_ms;
+        drain.deadline.lasts_ms = *until_ms - now_ms;
     }
     drain.now = request.has("now");
     return drain;
@@ -438,7 +440,7 @@ coord::Task<Response> put_drain(Api& api, const Request& request) {
     if (auto refusal = refuse_external(api, found)) co_return std::move(*refusal);
     if (request.has("if_safe")) co_await follow_services_of(api, found);
     const auto gated = std::make_shared<GatedDrain>(
-        GatedDrain{found, std::get<agent::Drain>(drain), describe_drain(api, request, found)});
+        GatedDrain{found, std::get<agent::TimedDrain>(drain), describe_drain(api, request, found)});
     Write write = [&api, gated] { return drain_at_gate(api, gated); };
     write = if_permitted(api, request, found, std::move(write));
     auto out = encode(found);

@@ -26,6 +26,6 @@ coord::Task<Response> put_drain(Api& api, const Request& request);
 coord::Task<Response> delete_drain(Api& api, const Request& request);
 
 // Reads `reason`, `until` and `now`.
-std::variant<agent::Drain, Response> parse_drain(const Api& api, const Request& request);
+std::variant<agent::TimedDrain, Response> parse_drain(const Api& api, const Request& request);
 
 }  // namespace http

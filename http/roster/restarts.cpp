@@ -116,7 +116,7 @@ Response renew_restart_permit(Api& api, const Request& request) {
             404, "Service ID \"" + shown(request.parameter) + "\" has no permission to restart");
     const auto name = permit->instances.front().service;
     if (const auto refused = refuse_restart(api, request, name)) return reject(*refused);
-    if (permit->until_ms - now_ms < restart_lease_enough.count())
+    if (api.stores.gate.time_left(restart_holder(request)) < restart_lease_enough)
         api.stores.gate.renew(restart_holder(request), restart_lease);
     const bool serves =
         agent::gate::has_come_back(api.stores.catalog.find_service(name).get(),

@@ -364,7 +364,7 @@ std::variant<Site, Response> find_drained_site(const Api& api, const Request& re
 coord::Task<Response> change_site_drain(SiteApi& api,
                                         const Request& request,
                                         std::string site,
-                                        std::optional<agent::Drain> drain) {
+                                        std::optional<agent::TimedDrain> drain) {
     auto note = co_await prepare_site_note(api, request);
     note.deed.key = site;
     note.deed.what = drain ? "site drained" : "site undrained";
@@ -518,7 +518,7 @@ coord::Task<Response> put_site_drain(SiteApi& api, const Request& request) {
     const auto harm = find_drain_harm(api, request, site);
     if (!harm.empty() && !site.drain && request.has("if_safe")) co_return plain(412, harm);
     auto response =
-        co_await change_site_drain(api, request, site.name, std::get<agent::Drain>(drain));
+        co_await change_site_drain(api, request, site.name, std::get<agent::TimedDrain>(drain));
     if (response.status != 200) co_return response;
     json::object out{
         {"Site", text(site.name)}, {"AskSites", site.record.is_own}, {"Warning", text(harm)}};

@@ -308,7 +308,7 @@ class Fifth(Fourth):
         self.assertEqual((service["Address"], service["Port"], checks["_service_draining:batch-1"]["Notes"]), ("10.0.0.13", 7000, "far end"))
         ends = wait_until("the drain is listed", lambda: [
             line["UntilMs"] for line in agent.get("/v1/roster/overview").json()["OnPurpose"] if line["Instance"] == "batch-1"])
-        self.assertEqual(time.gmtime(ends[0] / 1000)[:6], (2036, 1, 1, 0, 0, 0))
+        self.assertEqual(time.gmtime(ends[0] / 1000)[:4], (2036, 1, 1, 0), "each restart adds its time without a master")
         self.assertEqual(agent.addresses("batch.service.roster.internal"), [])
 
     def expect_everything(self, agent):

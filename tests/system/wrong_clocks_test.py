@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 import cases
+from dns_update_test import CONFIG, DOMAIN, SECRET, at, nsupdate
 from roster import BINARY, Agent, wait_until
 
 DAY = 86400
@@ -62,6 +63,23 @@ class WrongClocks(unittest.TestCase):
                     self.roster(agent, ahead, "drain", "--node", "other", "--until", "1s", "--wait", "0s")
                     wait_until("it is back", lambda: other.healthy_ports("web") == [3, 5])
                 self.assertRegex(other.log(), r"clock differs from the cluster's: correct whichever is wrong ahead_s=-?86[34]\d\d")
+
+    def test_a_server_that_starts_an_hour_ahead_deletes_no_lease(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        config = folder / "one.toml"
+        config.write_text(CONFIG.format(node="one", directory=folder, secret=SECRET, coord='listen = ["127.0.0.1:0"]').replace('"2s"', '"30m"'))
+        server = self.enterContext(Agent(config=config, env=self.ahead(0)))
+        self.assertEqual(nsupdate(server, f"update add {at('short.service')} 1 A 10.9.0.1", f"update add {at('host.leased')} 1 A 10.9.0.2",
+                                  key=("hmac-sha512", "backup")), "NOERROR")
+
+        server.terminate()
+        server.env.update(self.ahead(3600))
+        server.start()
+        server.put("/v1/roster/drain?node=one&until=1s")
+
+        wait_until("the master has ended a drain", lambda: not server.get("/v1/health/node/one").body.count(b"draining"))
+        self.assertEqual(server.addresses(f"short.service.{DOMAIN}"), ["10.9.0.1"])
+        self.assertEqual(server.addresses(f"host.leased.{DOMAIN}"), ["10.9.0.2"])
 
     def test_every_host_names_the_one_whose_clock_is_wrong(self):
         one = self.start("one", 0)

@@ -159,10 +159,10 @@ Ruling judge_agent(const CoreClient& client, const Place& place, const coord::Zn
         return may ? allowed : refused;
     }
     if (place.owner().empty() || is_own(place, client.node)) return allowed;
-    // The permit of a reboot is persistent, and its host may never return.
+    // The permit of a reboot is persistent, and its host may never return. So the master ends it.
     if (place.area == "repairs" && !place.is_service && client.is_server &&
-        use.kind == Kind::remove)
-        return {.guards_removal = true, .spares_ephemerals = true};
+        use.kind != Kind::create)
+        return {.guards_removal = allowed.guards_removal, .spares_ephemerals = true};
     // External nodes and their instances have no agent of their own, and are persistent.
     const bool is_external = place.is_service || place.area == "nodes";
     if (!is_external || use.is_ephemeral) return refused;

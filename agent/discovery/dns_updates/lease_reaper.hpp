@@ -1,22 +1,18 @@
 #pragma once
-// Removes instances and records made by DNS UPDATE when their lease expires.
+// Tells the DeadlineKeeper of the instances and names from DNS UPDATE that have a lease, and removes
+// their records when it finds that the lease has expired.
 //
 // Fed by:  Catalog and DynamicNames, with their publications.
 // Thread:  agent.
-// Holds:   every agent does this. Removals check the znode's version, so each happens exactly once,
-//          and never after a renewal. Each agent first waits for a different short time, so that
-//          usually one does the work and the others see the result.
-// Errors:  none. A failed removal is retried after a second.
+// Holds:   a removal checks the znode's version, so it never undoes a renewal.
 
+#include "agent/cluster/deadlines/deadline_keeper.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
+#include "coord/base/metrics.hpp"
 #include "coord/client/client.hpp"
 
-#include <boost/asio/io_context.hpp>
-
-#include <cstdint>
-#include <functional>
-#include <memory>
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -26,25 +22,30 @@ class LeaseReaper {
 public:
     static constexpr bool has_no_problems = true;
 
-    // `node` is this agent's and determines how long it waits. `clock_ms`: milliseconds since 1970.
-    LeaseReaper(boost::asio::io_context& io,
-                coord::Client& client,
-                std::string node,
-                std::function<std::int64_t()> clock_ms);
-    ~LeaseReaper();
-    LeaseReaper(const LeaseReaper&) = delete;
-    LeaseReaper& operator=(const LeaseReaper&) = delete;
+    LeaseReaper(coord::Client& client, deadlines::DeadlineKeeper& deadlines)
+        : client_(client), deadlines_(deadlines) {}
 
     void publish(const catalog::Publication& publication);
     void publish(const DynamicPublication& publication);
-    void stop();
 
     // Callable from any thread.
-    [[nodiscard]] std::vector<coord::Metric> metrics() const;
+    [[nodiscard]] std::vector<coord::Metric> metrics() const { return metrics_.read(); }
 
 private:
-    struct State;
-    std::unique_ptr<State> state_;
+    void note(const std::string& path, bool has_lease);
+    coord::Task<bool> reap(std::string path, deadlines::Judge is_over);
+
+    coord::Client& client_;
+    deadlines::DeadlineKeeper& deadlines_;
+    bool has_read_ = false;  // the catalog from the core
+    std::size_t leases_ = 0;
+    coord::MetricSet metrics_;
+    coord::Gauge size_{metrics_,
+                       "roster_dns_leases",
+                       "Instances and names from DNS UPDATE that have records with a lease."};
+    coord::Counter reaped_{metrics_,
+                           "roster_dns_leases_over_total",
+                           "Instances and names from which this agent removed expired records."};
 };
 
 }  // namespace agent::dns_updates

@@ -39,6 +39,7 @@ DynamicRecord read_record(const JsonReader& in) {
     record.rdata = std::move(rdata).value_or("");
     record.key = in.text("key");
     record.expires_ms = in.number("expires");
+    record.deadline = in.get<Deadline>(deadline_key);
     return record;
 }
 
@@ -59,6 +60,8 @@ std::string encode(const DynamicName& name) {
         out["data"] = coord::to_hex(record.rdata);
         if (!record.key.empty()) out["key"] = valid_utf8(record.key);
         if (record.expires_ms != 0) out["expires"] = record.expires_ms;
+        if (record.deadline != Deadline())
+            out[deadline_key] = fields_json(record.deadline, &Keys::znode);
         records.emplace_back(std::move(out));
     }
     return json::serialize(json::object{{"records", std::move(records)}});

@@ -7,6 +7,7 @@
 // Holds:   a name is published exactly when its znode changes.
 // Fails:   malformed znodes, and those above the limit, are skipped and counted.
 
+#include "agent/base/model/deadline.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/mirror.hpp"
@@ -29,6 +30,7 @@ struct DynamicRecord {
     std::string rdata;            // on the wire, uncompressed
     std::string key = {};         // the TSIG key that signed its update
     std::int64_t expires_ms = 0;  // since 1970: the end of its lease; 0: until it is removed
+    Deadline deadline = {};
 
     bool operator==(const DynamicRecord&) const = default;
 };

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdlib>
 #include <set>
 #include <utility>
 
@@ -18,8 +19,17 @@ using coord::Result;
 
 constexpr std::chrono::milliseconds view_patience{1000};
 
-bool is_over(std::int64_t expires_ms, std::int64_t now_ms) {
-    return expires_ms != 0 && expires_ms <= now_ms;
+// Nobody is shown the end of a lease, so a small error in its time of day is not worth a write.
+bool is_lease_over(const deadlines::Judge& is_over, std::int64_t& expires_ms, Deadline& deadline) {
+    constexpr std::int64_t error_ms_max = 60'000;
+    auto until_ms = expires_ms;
+    const bool has_expired = is_over(until_ms, deadline);
+    if (std::abs(until_ms - expires_ms) > error_ms_max) expires_ms = until_ms;
+    return has_expired;
+}
+
+std::string encode_leased(const Timed<InstanceRecord>& record) {
+    return with_deadline(encode(record), record.deadline);
 }
 
 // Returns the version of the root. Creates the root if it is missing.
@@ -46,7 +56,9 @@ coord::Task<Result<std::vector<HeldInstance>>> read_instances(coord::Client& cli
         auto read = decode_instance(znode->data);
         if (!read.value) continue;  // The catalog skips it, too.
         const bool is_persistent = znode->stat.ephemeral_owner == coord::SessionId{};
-        held.push_back({paths[i], znode->stat.version, is_persistent, std::move(*read.value)});
+        const auto deadline = read.value->dns ? decode_deadline(znode->data) : Deadline();
+        held.push_back(
+            {paths[i], znode->stat.version, is_persistent, {std::move(*read.value), deadline}});
     }
     co_return held;
 }
@@ -92,14 +104,14 @@ void add_instances(const DynamicView& view,
         const auto path = instance_path(service, record.service.id, record.node);
         const auto found = versions.find(path);
         if (found != versions.end()) {
-            ops.emplace_back(coord::SetDataOp{path, encode(record), found->second});
+            ops.emplace_back(coord::SetDataOp{path, encode_leased(record), found->second});
             continue;
         }
         if (!view.services.contains(service) && parents.insert(service).second) {
             ops.emplace_back(
                 coord::CreateOp{service_path(service), "", coord::CreateMode::container});
         }
-        ops.emplace_back(coord::CreateOp{path, encode(record)});
+        ops.emplace_back(coord::CreateOp{path, encode_leased(record)});
     }
 }
 
@@ -118,23 +130,25 @@ void add_names(const DynamicView& view, const DynamicChange& change, std::vector
 }
 
 // These two remove expired records from a znode's content, and return whether there were any.
-bool expire_name(std::optional<std::string>& content, std::int64_t now_ms) {
-    auto read = decode_dynamic_name(*content);
-    if (!read.value) return false;
-    auto& records = read.value->records;
-    const auto gone = std::erase_if(
-        records, [&](const DynamicRecord& record) { return is_over(record.expires_ms, now_ms); });
-    if (gone == 0) return false;
-    content = records.empty() ? std::nullopt : std::optional(encode(*read.value));
-    return true;
+bool expire_name(std::optional<std::string>& content, const deadlines::Judge& is_over) {
+    const auto stored = decode_dynamic_name(*content).value.value_or(DynamicName());
+    DynamicName kept;
+    for (auto record : stored.records)
+        if (!is_lease_over(is_over, record.expires_ms, record.deadline))
+            kept.records.push_back(std::move(record));
+    if (kept != stored) content = kept.records.empty() ? std::nullopt : std::optional(encode(kept));
+    return kept.records.size() < stored.records.size();
 }
 
-bool expire_instance(std::optional<std::string>& content, std::int64_t now_ms) {
-    const auto read = decode_instance(*content);
-    if (!read.value || !read.value->dns || !is_over(read.value->dns->expires_ms, now_ms))
-        return false;
-    content.reset();
-    return true;
+bool expire_instance(std::optional<std::string>& content, const deadlines::Judge& is_over) {
+    const Timed<InstanceRecord> stored(decode_instance(*content).value.value_or(InstanceRecord()),
+                                       decode_deadline(*content));
+    auto record = stored;
+    if (record.dns && is_lease_over(is_over, record.dns->expires_ms, record.deadline))
+        content.reset();
+    else if (record != stored)
+        content = encode_leased(record);
+    return !content;
 }
 
 }  // namespace
@@ -185,16 +199,16 @@ coord::Task<Result<void>> DynamicEntries::sync() {
 }
 
 coord::Task<Result<bool>>
-expire_dynamic(coord::Client& client, std::string path, std::int64_t now_ms) {
+expire_dynamic(coord::Client& client, std::string path, deadlines::Judge is_over) {
     const auto expire = path.starts_with(dynamic_root) ? expire_name : expire_instance;
     bool is_done = false;
     const auto edit = [&](std::optional<std::string>& content, const coord::Stat& stat) {
-        is_done = content && expire(content, now_ms);
+        is_done = content && expire(content, is_over);
         // Other clients may have children there: then the znode stays, without content.
         if (is_done && !content && stat.num_children > 0) content.emplace();
     };
     const auto failed = co_await coord::update_znode(client, path, edit);
-    // Other leases must not wait for one that cannot be removed.
+    // Another attempt would fail as well.
     if (failed == Errc::no_auth || failed == Errc::not_empty) co_return false;
     if (failed) co_return Result<bool>(boost::system::in_place_error, failed);
     if (is_done && expire == expire_instance)

@@ -10,6 +10,7 @@
 //          the client's error; after connection_loss the write may have been committed.
 
 #include "agent/base/model/service.hpp"
+#include "agent/cluster/deadlines/deadline_keeper.hpp"
 #include "agent/discovery/dns_updates/names.hpp"
 #include "coord/base/async.hpp"
 #include "coord/client/client.hpp"
@@ -27,7 +28,7 @@ struct HeldInstance {
     std::string path;
     std::int32_t version = 0;
     bool persistent = false;  // belongs to no agent's session
-    InstanceRecord record;
+    Timed<InstanceRecord> record;
 };
 
 struct HeldName {
@@ -44,9 +45,9 @@ struct DynamicView {
 
 // The changes of an update to its DynamicView.
 struct DynamicChange {
-    std::vector<InstanceRecord> put;  // created, or replaced at their path
-    std::vector<std::string> remove;  // paths of instances in the view
-    std::vector<DynamicName> names;   // replaced; removed if they have no records
+    std::vector<Timed<InstanceRecord>> put;  // created, or replaced at their path
+    std::vector<std::string> remove;         // paths of instances in the view
+    std::vector<DynamicName> names;          // replaced; removed if they have no records
 
     [[nodiscard]] bool empty() const { return put.empty() && remove.empty() && names.empty(); }
 };
@@ -76,8 +77,8 @@ private:
     DynamicNames& names_;
 };
 
-// Removes the expired records of the instance or name at `path`. Returns whether this call did it.
+// Removes the expired records of the instance or name at `path`. Returns whether there were any.
 coord::Task<coord::Result<bool>>
-expire_dynamic(coord::Client& client, std::string path, std::int64_t now_ms);
+expire_dynamic(coord::Client& client, std::string path, deadlines::Judge is_over);
 
 }  // namespace agent::dns_updates

@@ -7,8 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <cstdlib>
-#include <limits>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,7 +19,6 @@ using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds between_requests{100};
 constexpr std::chrono::seconds read_back_within{5};
-constexpr std::int64_t clock_step_min_ms = 2000;
 
 Confirmation sort_sites(const sites::Sites* sites, coord::Zxid asked) {
     Confirmation found;
@@ -83,26 +81,23 @@ bool has_other_sites(const sites::Sites* sites) {
 SiteStore::SiteStore(coord::Client& client, catalog::Catalog& catalog, SiteStoreOptions options)
     : client_(client), catalog_(catalog), options_(std::move(options)) {
     asking_.start_asleep();
+    watch_drains(nullptr, catalog.sites().get());
     catalog.subscribe_to_all_sites([this,
                                     weak = std::weak_ptr(sites_changed_),
                                     last = catalog.sites()](const auto& publication) mutable {
         if (publication->sites == last) return;
-        last = publication->sites;
+        const auto before = std::exchange(last, publication->sites);
         const auto changed = weak.lock();
         if (!changed) return;
         changed->notify();
         following_.wake();
-        ending_.wake();
+        watch_drains(before.get(), last.get());
     });
 }
 
-void SiteStore::begin() {
-    ending_.start();
-    following_.start();
-}
+void SiteStore::begin() { following_.start(); }
 
 void SiteStore::end() {
-    ending_.stop();
     following_.stop();
     pauses_.clear();
 }
@@ -125,9 +120,11 @@ coord::Task<coord::Error> SiteStore::set_rule(const std::string& service,
 }
 
 coord::Task<coord::Error>
-SiteStore::set_drain(std::string site, std::optional<Drain> drain, coord::Note note) {
+SiteStore::set_drain(std::string site, std::optional<TimedDrain> drain, coord::Note note) {
     const auto path = sites::site_path(site, sites::drain_child);
-    if (drain) co_return co_await put_child(client_, path, sites::encode_drain(*drain), note);
+    if (drain)
+        co_return co_await put_child(
+            client_, path, with_deadline(sites::encode_drain(*drain), drain->deadline), note);
     coord::Op remove = coord::RemoveOp{path};
     const auto error = co_await commit_one(client_, remove, note);
     co_return error == coord::Errc::no_node ? coord::Error() : error;
@@ -140,49 +137,36 @@ coord::Task<bool> SiteStore::catch_up() {
     co_return read.has_value();
 }
 
-// Returns how far the clock has stepped since this agent first saw the site's drain with this end.
-std::int64_t SiteStore::measure_step(const std::string& site, std::int64_t until_ms) {
-    const auto offset_ms = options_.clock_offset_ms();
-    auto& seen = seen_drains_[site];
-    if (seen.until_ms != until_ms) seen = {.until_ms = until_ms, .clock_offset_ms = offset_ms};
-    const auto step_ms = offset_ms - seen.clock_offset_ms;
-    return std::abs(step_ms) < clock_step_min_ms ? 0 : step_ms;
+void SiteStore::watch_drains(const sites::Sites* before, const sites::Sites* now) {
+    if (options_.deadlines == nullptr) return;
+    if (before != nullptr)
+        for (const auto& site : before->all)
+            options_.deadlines->forget(sites::site_path(site.name, sites::drain_child));
+    if (now == nullptr) return;
+    for (const auto& site : now->all)
+        if (site.drain && site.drain->until_ms != 0)
+            options_.deadlines->watch(sites::site_path(site.name, sites::drain_child),
+                                      std::bind_front(&SiteStore::end_drain, this, site.name));
 }
 
-// While a drain has an end, it looks each second: the clock may step, and a write may fail.
-coord::Task<void> SiteStore::end_drains(coord::Loop::Run run) {
-    const auto known = catalog_.sites();
-    if (!known) co_return;
-    std::erase_if(seen_drains_, [&known](const auto& one) {
-        const auto* const site = known->find(one.first);
-        return site == nullptr || !site->drain;
-    });
-    for (const auto& site : known->all) {
-        if (run.has_ended() || !site.drain || site.drain->until_ms == 0) continue;
-        ending_.wake_after(std::chrono::seconds(1));
-        const auto now_ms = options_.clock_ms();
-        if (now_ms == 0) continue;
-        auto drain = *site.drain;
-        const auto step_ms = measure_step(site.name, drain.until_ms);
-        if (step_ms == 0 && now_ms < drain.until_ms) continue;
-        // An operator may have extended it meanwhile.
-        const auto path = sites::site_path(site.name, sites::drain_child);
-        const auto read = co_await client_.get_data(path);
-        if (run.has_ended() || !read || sites::decode_drain(read->data).value != drain) continue;
-        // If the clock was wrong before the step, no more than the drain's whole length is left.
-        const auto left_ms =
-            drain.until_ms - (step_ms == 0 ? now_ms : std::max(now_ms - step_ms, read->stat.mtime));
-        if (left_ms <= 0) {
-            coord::Op remove = coord::RemoveOp{path, read->stat.version};
-            static_cast<void>(co_await commit_one(client_, remove, options_.note_end(site.name)));
-            continue;
-        }
-        drain.until_ms =
-            now_ms + std::min(left_ms, std::numeric_limits<std::int64_t>::max() - now_ms);
-        const coord::Op move_end =
-            coord::SetDataOp{path, sites::encode_drain(drain), read->stat.version};
-        static_cast<void>(co_await commit_one(client_, move_end, std::nullopt));
-    }
+coord::Task<bool>
+SiteStore::end_drain(std::string site, std::string path, deadlines::Judge is_over) {
+    const auto read = co_await client_.get_data(path);
+    if (!read) co_return read.error() == coord::Errc::no_node;
+    const TimedDrain stored(sites::decode_drain(read->data).value.value_or(Drain()),
+                            decode_deadline(read->data));
+    auto drain = stored;
+    coord::Op op = coord::RemoveOp{path, read->stat.version};
+    coord::Note note;
+    if (is_over(drain.until_ms, drain.deadline))
+        note = options_.note_end(site);
+    else if (drain == stored)
+        co_return true;
+    else
+        op = coord::SetDataOp{
+            path, with_deadline(sites::encode_drain(drain), drain.deadline), read->stat.version};
+    const auto error = co_await commit_one(client_, op, note);
+    co_return !error;
 }
 
 // ---- exclusive rules

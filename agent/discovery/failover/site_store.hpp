@@ -8,6 +8,7 @@
 //          the newer choices of other sites, and finishes the moves that began here. Any number of requests for confirmation cost at most ten writes a second.
 // Fails:   the client's error; no_node for a site that does not exist.
 
+#include "agent/cluster/deadlines/deadline_keeper.hpp"
 #include "agent/cluster/sites/site.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "coord/base/awaited.hpp"
@@ -41,9 +42,7 @@ struct Confirmation {
 bool has_other_sites(const sites::Sites* sites);
 
 struct SiteStoreOptions {
-    std::function<std::int64_t()> clock_ms = {};  // the core's; 0: it is not known yet
-    // That clock less the time since the boot. It changes only when the clock steps.
-    std::function<std::int64_t()> clock_offset_ms = [] { return 0; };
+    deadlines::DeadlineKeeper* deadlines = nullptr;  // null: this agent ends no drain
     std::function<coord::Note(const std::string& site)> note_end = {};  // of a drain
     std::function<coord::Note(const sites::ActiveSite& active)> note_choice = {};
 };
@@ -63,7 +62,7 @@ public:
                                        const std::optional<sites::FailoverRule>& rule,
                                        coord::Note note);
     coord::Task<coord::Error>
-    set_drain(std::string site, std::optional<Drain> drain, coord::Note note);
+    set_drain(std::string site, std::optional<TimedDrain> drain, coord::Note note);
     // Completes when the catalog has all that was written before. False: not in time.
     coord::Task<bool> catch_up();
 
@@ -74,14 +73,10 @@ public:
 
 private:
     using Request = coord::Awaited<coord::Result<coord::Zxid>>;
-    struct SeenDrain {
-        std::int64_t until_ms = 0;
-        std::int64_t clock_offset_ms = 0;
-    };
 
     coord::Task<void> answer_request();
-    std::int64_t measure_step(const std::string& site, std::int64_t until_ms);
-    coord::Task<void> end_drains(coord::Loop::Run run);
+    void watch_drains(const sites::Sites* before, const sites::Sites* now);
+    coord::Task<bool> end_drain(std::string site, std::string path, deadlines::Judge is_over);
     coord::Task<void> follow_choices(coord::Loop::Run run);
     std::optional<sites::ActiveSite> finish_move(const sites::ActiveSite& active,
                                                  const sites::Sites& known);
@@ -93,14 +88,11 @@ private:
     const std::shared_ptr<coord::Condition> sites_changed_ = std::make_shared<coord::Condition>();
     // By service: a move that all sites have begun, and the end of its pause.
     std::map<std::string, std::pair<sites::ActiveSite, coord::Loop::Time>> pauses_;
-    std::map<std::string, SeenDrain> seen_drains_;  // by site; they outlast a term as master
     coord::Loop following_{client_.io(), "exclusive rules", {}, [this](const auto& run) {
                                return follow_choices(run);
                            }};
     coord::Loop asking_{
         client_.io(), "site confirmation", {}, [this](const auto&) { return answer_request(); }};
-    coord::Loop ending_{
-        client_.io(), "site drains", {}, [this](const auto& run) { return end_drains(run); }};
 };
 
 }  // namespace agent::failover

@@ -35,6 +35,22 @@ void sort_by_host(AllPermits& all) {
         all.begin(), all.end(), [](const auto& a, const auto& b) { return a->host < b->host; });
 }
 
+coord::Task<bool>
+expire_permits(coord::Client& client, std::string path, deadlines::Judge is_over) {
+    const coord::ZnodeEdit edit = [&is_over](auto& content, const coord::Stat& stat) {
+        const auto stored = decode_permits("", content.value_or("")).value;
+        if (!stored || stat.ephemeral_owner != coord::SessionId()) return;
+        HostPermits kept;
+        for (auto permit : stored->permits)
+            if (!is_over(permit.until_ms, permit.deadline))
+                kept.permits.push_back(std::move(permit));
+        if (kept.permits == stored->permits) return;
+        content = kept.permits.empty() ? std::nullopt : std::optional(encode(kept));
+    };
+    const auto error = co_await coord::update_znode(client, std::move(path), edit);
+    co_return !error;
+}
+
 }  // namespace
 
 struct Gate::State {
@@ -43,7 +59,7 @@ struct Gate::State {
           catalog(its_catalog),
           options(std::move(given)),
           own(std::make_shared<OwnPermits>(
-              client, options.node, options.clock_ms, options.clock_offset_ms)),
+              client, options.node, options.clock_ms, options.boot_time)),
           random(std::hash<std::string>()(options.node)),
           mirror(
               {[](const auto& host, const auto& znode) { return decode_permits(host, znode.data); },
@@ -66,12 +82,23 @@ struct Gate::State {
             withheld.erase(znode.path);
             if (znode.is_withheld) withheld.insert(znode.path);
             mirror.put(znode);
+            watch_end(znode.path, znode.stat.ephemeral_owner == coord::SessionId());
         };
         all.removed = [this](std::string_view path, coord::Zxid) {
             withheld.erase(std::string(path));
             mirror.removed(path);
+            watch_end(std::string(path), false);
         };
         return all;
+    }
+
+    // Other permits end with the session of their host.
+    void watch_end(const std::string& path, bool is_persistent) const {
+        if (options.deadlines == nullptr) return;
+        if (is_persistent)
+            options.deadlines->watch(path, std::bind_front(expire_permits, std::ref(client)));
+        else
+            options.deadlines->forget(path);
     }
 
     [[nodiscard]] bool follows_all() const { return catalog.chosen() == nullptr; }
@@ -216,20 +243,15 @@ struct Gate::State {
     }
 
     // Returns the permit as it is written.
-    [[nodiscard]] Permit issue(Permit permit, std::chrono::milliseconds lasts) const {
+    [[nodiscard]] static Permit issue(Permit permit, std::chrono::milliseconds lasts) {
         if (permit.instances.size() > listed_max) {
             permit.instances.resize(listed_max);
             permit.is_whole_host = true;
         }
         permit.by = valid_utf8(permit.by, permit_text_bytes_max);
         permit.why = valid_utf8(permit.why, permit_text_bytes_max);
-        permit.until_ms = deadline_after(lasts);
+        permit.deadline = {std::min<std::chrono::milliseconds>(lasts, permit_lasts_max).count()};
         return permit;
-    }
-
-    [[nodiscard]] std::int64_t deadline_after(std::chrono::milliseconds lasts) const {
-        return options.clock_ms() +
-               std::min<std::chrono::milliseconds>(lasts, permit_lasts_max).count();
     }
 
     struct Decision {
@@ -417,7 +439,7 @@ void Gate::note_failure(const Permit& wanted, const std::string& why) {
 }
 
 bool Gate::renew(const std::string& holder, std::chrono::milliseconds lasts) {
-    return state_->own->renew(holder, state_->deadline_after(lasts));
+    return state_->own->renew(holder, std::min<std::chrono::milliseconds>(lasts, permit_lasts_max));
 }
 
 void Gate::release(const std::string& holder) {
@@ -436,6 +458,10 @@ void Gate::set_unmended(std::vector<std::string> services) {
 }
 
 std::int64_t Gate::now_ms() const { return state_->options.clock_ms(); }
+
+std::chrono::milliseconds Gate::time_left(const std::string& holder) const {
+    return state_->own->time_left(holder);
+}
 
 const HostPermits& Gate::own() const { return state_->own->held(); }
 

@@ -7,10 +7,11 @@
 // Holds:   a permit is written only if no other has been taken since all were read, so two holders
 //          never both pass. The catalog is then at least as new as the last release. A permit ends
 //          at its deadline, and with the host's session unless the host reboots. It needs the core,
-//          but no master.
+//          and the master only to end the permit of a host that does not come back in time.
 // Fails:   without the core, the answer is `unknown`. Other changes of the znode are retried.
 
 #include "agent/base/model/problem.hpp"
+#include "agent/cluster/deadlines/deadline_keeper.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/gate/own_permits.hpp"
 #include "agent/discovery/gate/planned_work.hpp"
@@ -44,13 +45,16 @@ struct Request {
 struct GateOptions {
     std::string node;
     std::function<std::int64_t()> clock_ms;  // the core's
-    // That clock less the time since the boot. It changes only when the clock steps.
-    std::function<std::int64_t()> clock_offset_ms = [] { return 0; };
+    std::function<host::BootTime()> boot_time = [] {
+        const auto now = std::chrono::steady_clock::now().time_since_epoch();
+        return host::BootTime(std::chrono::floor<std::chrono::milliseconds>(now));
+    };
     // Whether this host knows that its instance does not serve. The catalog may not know it yet.
     std::function<bool(const std::string& id)> is_down = [](const auto&) { return false; };
     // Under which spellings the service has a record of what is expected, as far as this host knows.
     std::function<std::vector<std::string>(const std::string& service)> find_expected_spellings =
         [](const auto&) { return std::vector<std::string>(); };
+    deadlines::DeadlineKeeper* deadlines = nullptr;  // null: this agent ends only its own permits
 };
 
 class Gate {
@@ -90,6 +94,7 @@ public:
     void set_unmended(std::vector<std::string> services);  // see HostPermits
 
     [[nodiscard]] std::int64_t now_ms() const;
+    [[nodiscard]] std::chrono::milliseconds time_left(const std::string& holder) const;
     [[nodiscard]] const HostPermits& own() const;
     [[nodiscard]] Problems problems() const;                   // see Waiters
     [[nodiscard]] std::vector<coord::Metric> metrics() const;  // from any thread

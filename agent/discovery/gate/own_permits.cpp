@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <cstdlib>
 #include <functional>
 #include <utility>
 
@@ -13,8 +12,7 @@ namespace agent::gate {
 namespace {
 
 constexpr std::chrono::seconds rewrite_after{1};
-constexpr std::chrono::seconds clock_checked_every{1};
-constexpr std::int64_t clock_step_min_ms = 2000;
+constexpr std::chrono::milliseconds clock_checked_every{1000};
 
 auto find_holder(std::vector<Permit>& permits, const std::string& holder) {
     return std::find_if(permits.begin(), permits.end(), [&holder](const auto& permit) {
@@ -44,11 +42,11 @@ HostPermits with_permit(HostPermits held, Permit permit) {
 OwnPermits::OwnPermits(coord::Client& client,
                        std::string node,
                        std::function<std::int64_t()> clock_ms,
-                       std::function<std::int64_t()> clock_offset_ms)
+                       std::function<host::BootTime()> boot_time)
     : client_(client),
       path_(permits_path(node)),
       clock_ms_(std::move(clock_ms)),
-      clock_offset_ms_(std::move(clock_offset_ms)),
+      boot_time_(std::move(boot_time)),
       held_{std::move(node)},
       mutex_(client.io()),
       retry_(client.io()) {
@@ -56,15 +54,12 @@ OwnPermits::OwnPermits(coord::Client& client,
 }
 
 coord::Task<coord::Error> OwnPermits::add_if(Permit permit, std::int32_t parent_version) {
-    follow_clock();
-    const auto offset_ms = followed_offset_ms_;
     const auto lock = co_await mutex_.lock();
     auto error = co_await look();
-    if (!error) error = co_await write(with_permit(held_, permit), parent_version);
+    state_end(permit, std::chrono::milliseconds(permit.deadline.lasts_ms));
+    if (!error) error = co_await write(with_permit(count_down(), permit), parent_version);
     if (!error) {
-        permit.until_ms += followed_offset_ms_ - offset_ms;
-        held_ = with_permit(std::move(held_), std::move(permit));
-        if (followed_offset_ms_ != offset_ms) write_soon();
+        hold(std::move(permit));
         await_deadline();
     } else if (!coord::is_conflict(error)) {
         write_soon();  // It may be in the tree all the same.
@@ -72,25 +67,37 @@ coord::Task<coord::Error> OwnPermits::add_if(Permit permit, std::int32_t parent_
     co_return error;
 }
 
+void OwnPermits::hold(Permit permit) {
+    const std::chrono::milliseconds lasts(permit.deadline.lasts_ms);
+    ends_[permit.holder] = boot_time_() + lasts;
+    state_end(permit, lasts);
+    held_ = with_permit(std::move(held_), std::move(permit));
+}
+
 void OwnPermits::add(Permit permit) {
     if (!has_room(permit)) return;
-    follow_clock();
-    held_ = with_permit(std::move(held_), std::move(permit));
+    hold(std::move(permit));
     write_soon();
 }
 
-bool OwnPermits::renew(const std::string& holder, std::int64_t until_ms) {
+bool OwnPermits::renew(const std::string& holder, std::chrono::milliseconds lasts) {
     const auto found = find_holder(held_.permits, holder);
     if (found == held_.permits.end()) return false;
-    follow_clock();
-    found->until_ms = until_ms;
+    ends_[holder] = boot_time_() + lasts;
+    state_end(*found, lasts);
     write_soon();
     return true;
+}
+
+std::chrono::milliseconds OwnPermits::time_left(const std::string& holder) const {
+    const auto end = ends_.find(holder);
+    return end == ends_.end() ? std::chrono::milliseconds(0) : end->second - boot_time_();
 }
 
 void OwnPermits::remove(const std::string& holder) {
     const auto found = find_holder(held_.permits, holder);
     if (found == held_.permits.end()) return;
+    ends_.erase(holder);
     held_.permits.erase(found);
     write_soon();
 }
@@ -106,7 +113,7 @@ coord::Task<coord::Error> OwnPermits::flush() {
     const auto lock = co_await mutex_.lock();
     auto error = co_await look();
     if (error || !std::exchange(is_dirty_, false)) co_return error;
-    error = co_await write(held_, std::nullopt);
+    error = co_await write(count_down(), std::nullopt);
     if (error) write_soon();
     co_return error;
 }
@@ -164,9 +171,9 @@ coord::Task<coord::Error> OwnPermits::look() {
 // Jobs and clients outlive a process of the agent. Repairs do not.
 void OwnPermits::inherit(std::string_view znode) {
     auto earlier = decode_permits(held_.host, znode).value.value_or(HostPermits());
-    const auto latest_ms = clock_ms_() + std::chrono::milliseconds(inherited_lasts).count();
     for (auto& permit : earlier.permits) {
-        permit.until_ms = std::min(permit.until_ms, latest_ms);
+        const auto lasts = permit.deadline.length(permit.until_ms, clock_ms_());
+        permit.deadline = {std::min<std::chrono::milliseconds>(lasts, inherited_lasts).count()};
         const bool is_new = find_holder(held_.permits, permit.holder) == held_.permits.end();
         if (permit.work != Work::repair && is_new) add(std::move(permit));
     }
@@ -205,25 +212,31 @@ coord::Task<coord::Error> OwnPermits::write(HostPermits next,
     co_return error;
 }
 
-// Moves the deadlines by each step of the clock. Call it before a new deadline is stored.
-void OwnPermits::follow_clock() {
-    const auto step_ms = clock_offset_ms_() - followed_offset_ms_;
-    if (std::abs(step_ms) < clock_step_min_ms) return;
-    followed_offset_ms_ += step_ms;
-    for (auto& permit : held_.permits) permit.until_ms += step_ms;
-    if (!held_.permits.empty()) write_soon();
+void OwnPermits::state_end(Permit& permit, std::chrono::milliseconds left) const {
+    permit.deadline = {std::max<std::int64_t>(left.count(), 1)};
+    permit.until_ms = clock_ms_() + left.count();
+}
+
+const HostPermits& OwnPermits::count_down() {
+    for (auto& permit : held_.permits) state_end(permit, time_left(permit.holder));
+    return held_;
 }
 
 void OwnPermits::await_deadline() {
-    if (!held_.permits.empty()) expiring_.wake_after(clock_checked_every);
     for (const auto& permit : held_.permits)
-        expiring_.wake_after(std::chrono::milliseconds(permit.until_ms - clock_ms_()));
+        expiring_.wake_after(std::min(time_left(permit.holder), clock_checked_every));
 }
 
 void OwnPermits::expire() {
-    follow_clock();
-    const auto is_over = [now_ms = clock_ms_()](const auto& one) { return one.until_ms <= now_ms; };
-    if (std::erase_if(held_.permits, is_over) > 0) return write_soon();
+    const auto permits = held_.permits;
+    for (const auto& permit : permits) {
+        const auto left = time_left(permit.holder);
+        const std::chrono::milliseconds shown(permit.until_ms - clock_ms_());
+        if (left.count() <= 0)
+            remove(permit.holder);
+        else if (std::chrono::abs(shown - left) >= until_error_max)
+            write_soon();
+    }
     await_deadline();
 }
 

@@ -9,6 +9,7 @@
 // Thread:  any; these are values.
 // Fails:   decoding returns an error message for a malformed or oversized record.
 
+#include "agent/base/model/deadline.hpp"
 #include "agent/base/model/fields.hpp"
 
 #include <array>
@@ -48,9 +49,14 @@ struct Permit {
     bool is_whole_host = false;     // any instance of the host may go; Gate lists them
     bool reboots = false;           // the host goes too, so the permit outlasts its session
     std::uint32_t batch = 1;        // permits for one service at a time; 0: any number
-    std::int64_t until_ms = 0;      // its deadline, by the core's clock; Gate sets it
+    std::int64_t until_ms = 0;      // its end, by the core's clock; OwnPermits sets it
     std::string drained_host = {};  // of a drain, which any host may order
+    Deadline deadline = {};         // It counts from the last write of its host.
 
+    // Its host or the master removes a permit that is over. Those of earlier releases just lapse.
+    [[nodiscard]] bool is_valid(std::int64_t now_ms) const {
+        return deadline.lasts_ms != 0 || now_ms < until_ms;
+    }
     // The host of its instances, if `holding` has written the permit.
     [[nodiscard]] const std::string& host(const std::string& holding) const {
         // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): callers pass a member.
@@ -91,6 +97,7 @@ constexpr auto fields_of(const Permit*) {
         Field{&Permit::batch, {.znode = "batch"}},
         Field{&Permit::until_ms, {.znode = "until"}},
         Field{&Permit::drained_host, {.znode = "drainedHost"}},
+        Field{&Permit::deadline, {.znode = deadline_key}, {.optional = true}},
     };
 }
 constexpr auto fields_of(const HostPermits*) {

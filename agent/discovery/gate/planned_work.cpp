@@ -19,7 +19,7 @@ bool lists_instance(const Permit& permit,
 }  // namespace
 
 bool is_planned(const Permit& permit, std::int64_t now_ms) {
-    return permit.work != Work::repair && permit.work != Work::drain && now_ms < permit.until_ms;
+    return permit.work != Work::repair && permit.work != Work::drain && permit.is_valid(now_ms);
 }
 
 const Permit* PlannedWork::find_instance(std::string_view host,

@@ -5,7 +5,7 @@
 // Read by: any part that has publish(const PlannedWork&).
 // Thread:  any; it never changes.
 // Holds:   a repair is no planned work, and neither is an instance that was out before the work
-//          began. A permit ends at its deadline, even if no publication says so.
+//          began.
 
 #include "agent/discovery/gate/permit.hpp"
 

@@ -28,7 +28,7 @@ std::vector<std::string> find_earlier_restarts(const Restart& restart,
     for (const auto& host : held) {
         for (const auto& permit : host->permits) {
             if (permit.work != Work::restart || permit.why != restart.change ||
-                permit.until_ms <= now_ms)
+                !permit.is_valid(now_ms))
                 continue;
             for (const auto& one : permit.instances)
                 if (one.served && fold_case(one.service) == fold_case(restart.service))

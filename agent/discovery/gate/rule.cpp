@@ -120,7 +120,7 @@ public:
 
 private:
     void add(std::string_view host, const Permit& permit) {
-        if (permit.until_ms <= situation_.now_ms) return;
+        if (!permit.is_valid(situation_.now_ms)) return;
         if (host == host_ && permit.holder == wanted_.holder) return;
         if (permit.is_whole_host && reserves(permit)) whole_hosts_.insert(host);
         for (const auto& instance : permit.instances)

@@ -26,7 +26,7 @@ void read_services(const json::value& services, std::string& error, Drained& to)
 
 // Returns an upper bound for the length of encode(), without encoding.
 std::size_t encoded_bytes_max(const Drained& drained) {
-    constexpr std::size_t fields = 100;  // names, numbers and punctuation
+    constexpr std::size_t fields = 200;  // names, numbers and punctuation
     constexpr std::size_t escaped = 6;   // "\u001f"
     std::size_t bytes = fields;
     if (drained.host)
@@ -38,9 +38,10 @@ std::size_t encoded_bytes_max(const Drained& drained) {
 
 // Visits the services that differ, by id. `a` or `b` is null if that list lacks the service.
 void compare(
-    const std::map<std::string, Drain>& first,
-    const std::map<std::string, Drain>& second,
-    const std::function<void(const std::string& id, const Drain* a, const Drain* b)>& visit) {
+    const std::map<std::string, TimedDrain>& first,
+    const std::map<std::string, TimedDrain>& second,
+    const std::function<void(const std::string& id, const TimedDrain* a, const TimedDrain* b)>&
+        visit) {
     auto a = first.begin();
     auto b = second.begin();
     while (a != first.end() || b != second.end()) {
@@ -58,29 +59,19 @@ void compare(
 
 }  // namespace
 
-std::optional<Drain> Drained::find(const std::string& service_id) const {
+std::optional<TimedDrain> Drained::find(const std::string& service_id) const {
     if (service_id.empty()) return host;
     const auto found = services.find(service_id);
     return found == services.end() ? std::nullopt : std::optional(found->second);
 }
 
-void Drained::set(const std::string& service_id, std::optional<Drain> drain) {
+void Drained::set(const std::string& service_id, std::optional<TimedDrain> drain) {
     if (service_id.empty())
         host = std::move(drain);
     else if (drain)
         services.insert_or_assign(service_id, std::move(*drain));
     else
         services.erase(service_id);
-}
-
-std::optional<std::int64_t> Drained::next_end() const {
-    std::optional<std::int64_t> next;
-    const auto take = [&](const Drain& drain) {
-        if (drain.until_ms != 0) next = std::min(next.value_or(drain.until_ms), drain.until_ms);
-    };
-    if (host) take(*host);
-    for (const auto& [id, drain] : services) take(drain);
-    return next;
 }
 
 std::vector<std::string> Drained::differences(const Drained& other) const {
@@ -99,8 +90,8 @@ bool Drained::become(const Drained& other) {
     return is_host_changed || !changed.empty();
 }
 
-void DrainChange::set(const std::string& service_id, std::optional<Drain> drain) {
-    before.set(service_id, drain ? std::nullopt : std::optional(Drain()));
+void DrainChange::set(const std::string& service_id, std::optional<TimedDrain> drain) {
+    before.set(service_id, drain ? std::nullopt : std::optional(TimedDrain()));
     after.set(service_id, std::move(drain));
 }
 
@@ -114,22 +105,37 @@ void DrainChange::apply(Drained& to) const {
     for (const auto& id : changed()) to.set(id, after.find(id));
 }
 
-std::optional<Drain> read_limited_drain(const JsonReader& in, std::string_view key) {
+void DrainChange::count_down(std::chrono::milliseconds passed) {
+    for (const auto& id : changed()) {
+        auto drain = after.find(id);
+        if (!drain || drain->deadline.lasts_ms == 0 || drain->deadline.at) continue;
+        auto& lasts_ms = drain->deadline.lasts_ms;
+        lasts_ms = std::max<std::int64_t>(lasts_ms - passed.count(), 1);
+        after.set(id, std::move(drain));
+    }
+}
+
+std::optional<TimedDrain> read_limited_drain(const JsonReader& in, std::string_view key) {
     auto drain = read_drain(in, key);
-    if (drain && drain->reason.size() > reason_bytes_max) in.wrong(key, "shorter: its reason");
-    if (drain && drain->by.size() > reason_bytes_max) in.wrong(key, "shorter: its author");
-    return drain;
+    if (!drain) return std::nullopt;
+    if (drain->reason.size() > reason_bytes_max) in.wrong(key, "shorter: its reason");
+    if (drain->by.size() > reason_bytes_max) in.wrong(key, "shorter: its author");
+    return TimedDrain(std::move(*drain), in.inner(key).get<Deadline>(deadline_key));
+}
+
+std::string encode(const TimedDrain& drain) {
+    return with_deadline(json::serialize(to_json(drain)), drain.deadline);
 }
 
 std::string encode(const Drained& drained) {
     std::string text = "{";
-    if (drained.host) text += "\"host\":" + json::serialize(to_json(*drained.host));
+    if (drained.host) text += "\"host\":" + encode(*drained.host);
     if (drained.host && !drained.services.empty()) text += ',';
     if (!drained.services.empty()) text += "\"services\":{";
-    const Drain* last = nullptr;
+    const TimedDrain* last = nullptr;
     std::string text_of_last;  // In a long list, most are equal.
     for (const auto& [id, drain] : drained.services) {
-        if (last == nullptr || drain != *last) text_of_last = json::serialize(to_json(drain));
+        if (last == nullptr || drain != *last) text_of_last = encode(drain);
         if (last != nullptr) text += ',';
         last = &drain;
         const auto key = escape_component(id);

@@ -5,6 +5,7 @@
 // Thread:  any; pure functions.
 // Holds:   the znode's size and all its texts are limited, because any program may write it.
 
+#include "agent/base/model/deadline.hpp"
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/service.hpp"
 
@@ -20,15 +21,13 @@
 namespace agent::registry {
 
 struct Drained {
-    std::optional<Drain> host;              // with all its services
-    std::map<std::string, Drain> services;  // by id; they need not be registered right now
+    std::optional<TimedDrain> host;              // with all its services
+    std::map<std::string, TimedDrain> services;  // by id; they need not be registered right now
 
     [[nodiscard]] bool empty() const { return !host && services.empty(); }
     // In these two, an empty id stands for the host.
-    [[nodiscard]] std::optional<Drain> find(const std::string& service_id) const;
-    void set(const std::string& service_id, std::optional<Drain> drain);
-    // When the next drain ends by itself, in milliseconds since 1970.
-    [[nodiscard]] std::optional<std::int64_t> next_end() const;
+    [[nodiscard]] std::optional<TimedDrain> find(const std::string& service_id) const;
+    void set(const std::string& service_id, std::optional<TimedDrain> drain);
     // The services whose drains differ from those of `other`, by id.
     [[nodiscard]] std::vector<std::string> differences(const Drained& other) const;
     // Makes this equal to `other`, and returns whether anything changed. Copies only the
@@ -44,17 +43,20 @@ struct DrainChange {
     Drained after;
 
     // Makes the two differ in this drain, so that apply() sets it whatever the list has by then.
-    void set(const std::string& service_id, std::optional<Drain> drain);
+    void set(const std::string& service_id, std::optional<TimedDrain> drain);
     // The services whose drains differ between the two; an empty id stands for the host.
     [[nodiscard]] std::vector<std::string> changed() const;
     // Changes only those drains.
     void apply(Drained& to) const;
+    // Shortens those drains by the time for which they have been in force without the core.
+    void count_down(std::chrono::milliseconds passed);
 };
 
+std::string encode(const TimedDrain& drain);
 std::string encode(const Drained& drained);
 Parsed<Drained> decode_drained(std::string_view json);
 // Refuses a reason that is too long.
-std::optional<Drain> read_limited_drain(const JsonReader& in, std::string_view key);
+std::optional<TimedDrain> read_limited_drain(const JsonReader& in, std::string_view key);
 
 inline constexpr std::string_view drained_root = "/roster/drained";
 std::string drained_path(std::string_view node);

@@ -79,6 +79,16 @@ coord::Task<coord::Error> write(coord::Client& client, std::vector<Op> ops, bool
     co_return co_await coord::commit_all(client, std::move(ops));
 }
 
+// Neither authors nor deadlines must cost a drain its place. It then ends at its time of day.
+void make_fit(Drained& drained, std::string& list) {
+    if (list.size() <= drained_bytes_max) return;
+    for (auto& [id, drain] : drained.services) drain.by.clear();
+    list = encode(drained);
+    if (list.size() <= drained_bytes_max) return;
+    for (auto& [id, drain] : drained.services) drain.deadline = {};
+    list = encode(drained);
+}
+
 // Another agent may have added the first of the newest changes meanwhile.
 bool is_conflict(const coord::Error& error) {
     return coord::is_conflict(error) || error == Errc::not_empty;
@@ -103,10 +113,7 @@ coord::Task<Verdict> change_drains(coord::Client& client,
         edit(drained);
         std::optional<std::string> list;
         if (!drained.empty()) list = encode(drained);
-        if (list && list->size() > drained_bytes_max) {  // Authors must cost no drain its place.
-            for (auto& [id, drain] : drained.services) drain.by.clear();
-            list = encode(drained);
-        }
+        if (list) make_fit(drained, *list);
         if (list && list->size() > drained_bytes_max)
             co_return Rejection{
                 Rejection::Kind::limit,

@@ -1,6 +1,5 @@
 #include "agent/discovery/registry/drains.hpp"
 
-#include "agent/discovery/registry/drain_ends.hpp"
 #include "agent/discovery/registry/drained_znodes.hpp"
 #include "agent/discovery/registry/host_drains.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
@@ -15,7 +14,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <set>
 #include <utility>
 
 namespace agent::registry {
@@ -26,27 +24,23 @@ using Steady = std::chrono::steady_clock;
 
 constexpr milliseconds view_patience{5000};  // until we see our own write
 constexpr milliseconds retry_pause{1000};    // after a failure
-constexpr milliseconds clock_pause{100};     // until the ensemble's time is known
 constexpr milliseconds quiet{1000};          // then the newest changes go into the list
 constexpr milliseconds agent_has{2'000};     // head start for the host's own agent
 
-// Returns when the first drain of a list ends; 0: none does. Most lists need no parsing for that.
-std::int64_t first_end_in(const std::string& list) {
+// Whether a drain in the text may have an end. It needs no parsing.
+bool mentions_end(const std::string& text) {
     constexpr std::string_view key = "\"until\":";
-    for (auto at = list.find(key); at != std::string::npos; at = list.find(key, at + 1)) {
-        if (list[at + key.size()] == '0') continue;
-        return decode_drained(list).value.value_or(Drained()).next_end().value_or(0);
-    }
-    return 0;
+    for (auto at = text.find(key); at != std::string::npos; at = text.find(key, at + 1))
+        if (text[at + key.size()] != '0') return true;
+    return false;
 }
 
 // A host's list, or the newest changes beside it.
 struct DrainsZnode {
     std::string list;  // the path of the host's list
     bool is_list = false;
-    std::string text;            // only of this host
-    std::int64_t first_end = 0;  // `until` in another host's list; 0: never
-    std::int64_t written_ms = 0;
+    std::string text;      // only of this host
+    bool has_end = false;  // not in a malformed list, which the master would replace
     coord::Zxid written_at{};
     Steady::time_point seen_at;
 };
@@ -62,8 +56,8 @@ Parsed<DrainsZnode> read_drains_znode(const coord::CachedZnode& znode,
     return {DrainsZnode{.list = list,
                         .is_list = is_list,
                         .text = is_own ? znode.data : "",
-                        .first_end = is_list && !is_own ? first_end_in(znode.data) : 0,
-                        .written_ms = znode.stat.mtime,
+                        .has_end = mentions_end(znode.data) &&
+                                   (!is_list || decode_drained(znode.data).value),
                         .written_at = znode.stat.mzxid,
                         .seen_at = Steady::now()},
             {}};
@@ -74,8 +68,8 @@ Parsed<DrainsZnode> read_drains_znode(const coord::CachedZnode& znode,
 struct Drains::State : std::enable_shared_from_this<State> {
     State(coord::Client& of_agent,
           std::string name,
-          std::function<std::int64_t()> own_clock,
-          std::function<std::chrono::nanoseconds()> since_boot,
+          deadlines::DeadlineKeeper* keeper,
+          std::function<host::BootTime()> boot_clock,
           Listener listener)
         : client(of_agent),
           path(drained_path(name)),
@@ -86,9 +80,10 @@ struct Drains::State : std::enable_shared_from_this<State> {
                   .malformed = skipped,
                   .root = std::string(drained_root)}),
           cache(client, std::string(drained_root), 2, callbacks()),
-          ends(client, std::move(own_clock), std::move(since_boot)),
+          deadlines(keeper),
+          boot_time(std::move(boot_clock)),
           renewing(
-              client.io(), "end of drains", {}, [this](const auto& run) { return renew_due(run); }),
+              client.io(), "renew drains", {}, [this](const auto& run) { return renew_due(run); }),
           amending(
               client.io(), "amend drains", {}, [this](const auto& run) { return amend(run); }) {
         amending.start_asleep();
@@ -108,20 +103,23 @@ struct Drains::State : std::enable_shared_from_this<State> {
         return all;
     }
     void take(const coord::Change<DrainsZnode>& change);
+    void watch_ends(const std::string& list);
+    coord::Task<bool> expire(std::string list, deadlines::Judge is_over);
+    void count_down();
     void settled();
     void take_back(Drained before, coord::Zxid known_at);
     std::vector<std::string> read_here();
     coord::Task<void> amend(coord::Loop::Run run);
     coord::Task<void> readmit();
-    coord::Task<Verdict> set_elsewhere(DrainTarget target, std::optional<Drain> drain);
-    coord::Task<bool> add_recent(std::string id, std::optional<Drain> drain);
+    coord::Task<Verdict> set_elsewhere(DrainTarget target, std::optional<TimedDrain> drain);
+    coord::Task<bool> add_recent(std::string id, std::optional<TimedDrain> drain);
 
-    // A list that must be written again, because drains have ended or changes wait beside it.
+    // A list that must be written again, because changes wait beside it.
     struct Due {
         std::string path;
         Steady::time_point at;
     };
-    [[nodiscard]] std::optional<Due> next_due();
+    [[nodiscard]] std::optional<Due> next_due() const;
     void await_due(milliseconds least = milliseconds(0));
     coord::Task<void> renew(std::string list);
     coord::Task<void> renew_due(coord::Loop::Run run);
@@ -141,17 +139,17 @@ struct Drains::State : std::enable_shared_from_this<State> {
                                  "Times the list of this host's drained services was malformed."};
     coord::Mirror<DrainsZnode> znodes;
     coord::TreeCache cache;
-    DrainEnds ends;
+    deadlines::DeadlineKeeper* deadlines;
+    std::function<host::BootTime()> boot_time;
     HostDrains here;
-    std::int64_t written_ms = 0;       // the last write that `here` has
-    std::set<std::int64_t> ends_here;  // `until` of this host's drains, and of some past ones
-    KnownDrains known;                 // of this host
+    KnownDrains known;  // of this host
     KnownDrains known_elsewhere;
     std::optional<DrainChange> pending;  // not in `here` yet
+    host::BootTime counted_at;           // when count_down() last ran
     std::uint64_t amendments = 0;        // how often `pending` was set
     coord::Condition is_amended;
     coord::Zxid read_at{};                      // when all lists were last read
-    coord::Zxid written_at{};                   // as `written_ms`
+    coord::Zxid written_at{};                   // the last write that `here` has
     std::optional<coord::Zxid> restored_after;  // what this agent knew then; until the next step
     bool is_told = false;
     bool stopped = false;
@@ -163,11 +161,8 @@ struct Drains::State : std::enable_shared_from_this<State> {
 
 void Drains::State::take(const coord::Change<DrainsZnode>& change) {
     const auto& znode = change.either();
-    if (znode.list != path) {
-        if (change.after && znode.is_list) ends.note(znode.first_end, znode.written_ms);
-        return;
-    }
-    if (change.after) written_ms = znode.written_ms;
+    watch_ends(znode.list);
+    if (znode.list != path) return;
     if (change.after) written_at = znode.written_at;
     auto text = change.after ? znode.text : "";
     znode.is_list ? here.put_list(std::move(text)) : here.put_recent(std::move(text));
@@ -178,7 +173,6 @@ void Drains::State::settled() {
     auto before = known_at ? here.now() : Drained();
     const auto changed = read_here();
     if (known_at) take_back(std::move(before), *known_at);
-    ends.caught_up();
     if (pending) amending.wake();
     const bool is_first = !std::exchange(is_told, true);
     if (pending && (is_first || !changed.empty())) {
@@ -194,6 +188,7 @@ void Drains::State::settled() {
 // Undoes what a restore has done to this host's drains. If the list is newer than what this agent knew,
 // all of its drains stay.
 void Drains::State::take_back(Drained before, coord::Zxid known_at) {
+    count_down();
     if (pending) pending->apply(before);
     const auto& listed = here.now();
     if (written_at > known_at ||
@@ -222,12 +217,6 @@ std::vector<std::string> Drains::State::read_here() {
                 co_await state->readmit();
             });
     }
-    for (const auto& id : step.changed) {
-        const auto drain = here.now().find(id);
-        if (!drain || drain->until_ms == 0) continue;
-        ends.note(drain->until_ms, written_ms);
-        ends_here.insert(drain->until_ms);
-    }
     return std::move(step.changed);
 }
 
@@ -240,6 +229,12 @@ coord::Task<void> Drains::State::readmit() {
 
 // ---- changes that were made without the ensemble
 
+void Drains::State::count_down() {
+    const auto now = boot_time();
+    const auto passed = now - std::exchange(counted_at, now);
+    if (pending) pending->count_down(passed);
+}
+
 coord::Task<void> Drains::State::amend(coord::Loop::Run run) {
     // Without the claim, the list may be that of another host of this name.
     if (!pending || !is_told || !client.claim().is_held()) co_return;
@@ -247,6 +242,7 @@ coord::Task<void> Drains::State::amend(coord::Loop::Run run) {
         co_return amending.wake_after(retry_pause);
     const auto self = shared_from_this();
     const auto written = amendments;
+    count_down();
     const auto edit = [this](Drained& drained) { pending->apply(drained); };
     const auto failed = co_await change_drains(client, path, known, edit);
     if (run.has_ended()) co_return;
@@ -263,19 +259,39 @@ coord::Task<void> Drains::State::amend(coord::Loop::Run run) {
 
 // ---- what becomes due by itself
 
-std::optional<Drains::State::Due> Drains::State::next_due() {
+void Drains::State::watch_ends(const std::string& list) {
+    if (deadlines == nullptr) return;
+    const auto has_end = [this](std::string_view znode) {
+        const auto found = znodes.find(znode.substr(drained_root.size() + 1));
+        return found && found->has_end;
+    };
+    if (has_end(list) || has_end(recent_path(list)))
+        deadlines->watch(list, std::bind_front(&State::expire, this));
+    else
+        deadlines->forget(list);
+}
+
+coord::Task<bool> Drains::State::expire(std::string list, deadlines::Judge is_over) {
+    const auto self = shared_from_this();
+    const auto edit = [&is_over](Drained& drained) {
+        auto& [host, services] = drained;
+        if (host && is_over(host->until_ms, host->deadline)) host.reset();
+        for (auto one = services.begin(); one != services.end();) {
+            auto& drain = one->second;
+            one = is_over(drain.until_ms, drain.deadline) ? services.erase(one) : std::next(one);
+        }
+    };
+    const auto failed =
+        co_await change_drains(client, list, list == path ? known : known_elsewhere, edit);
+    co_return !failed;
+}
+
+std::optional<Drains::State::Due> Drains::State::next_due() const {
     std::optional<Due> next;
-    const auto consider = [&](const std::string& list, Steady::time_point at) {
-        if (!next || at < next->at) next = Due{list, at};
-    };
-    const auto end_of = [this](std::int64_t until_ms) {
-        return ends.find(until_ms).value_or(Steady::now() + clock_pause);
-    };
-    for (const auto until_ms : ends_here) consider(path, end_of(until_ms));
     for (const auto& [name, znode] : znodes.entries()) {
-        const auto grace = znode->list == path ? milliseconds(0) : agent_has;
-        if (znode->first_end != 0) consider(znode->list, end_of(znode->first_end) + grace);
-        if (!znode->is_list) consider(znode->list, znode->seen_at + quiet + grace);
+        const auto at =
+            znode->seen_at + quiet + (znode->list == path ? milliseconds(0) : agent_has);
+        if (!znode->is_list && (!next || at < next->at)) next = Due{znode->list, at};
     }
     return next;
 }
@@ -293,30 +309,21 @@ coord::Task<void> Drains::State::renew_due(coord::Loop::Run run) {
         await_due(retry_pause);  // After a change, the watch wakes the loop sooner.
 }
 
-// Writes the list without the drains that have ended, and with the newest changes.
+// Writes the list with the newest changes.
 coord::Task<void> Drains::State::renew(std::string list) {
     const auto self = shared_from_this();
-    const auto now = Steady::now();
-    const auto is_over = [this, now](std::int64_t until_ms) { return ends.is_over(until_ms, now); };
     auto& last = list == path ? known : known_elsewhere;
-    const auto failed = co_await change_drains(client, list, last, [&is_over](Drained& drained) {
-        if (drained.host && is_over(drained.host->until_ms)) drained.host.reset();
-        std::erase_if(drained.services,
-                      [&](const auto& one) { return is_over(one.second.until_ms); });
-    });
-    if (failed)
+    if (const auto failed = co_await change_drains(client, list, last, [](Drained&) {}))
         coord::logger("agent.drains")
             .warn("list not renewed path={} why=\"{}\"", list, failed->message);
-    else if (list == path)
-        std::erase_if(ends_here, is_over);
-    ends.forget_old(now);
 }
 
 // ---- writing
 
 // Another agent may have added its host's newest changes on another server of the core: see them
 // first. Only the host's own agent adds changes there, because it may be one of an earlier release.
-coord::Task<Verdict> Drains::State::set_elsewhere(DrainTarget target, std::optional<Drain> drain) {
+coord::Task<Verdict> Drains::State::set_elsewhere(DrainTarget target,
+                                                  std::optional<TimedDrain> drain) {
     const auto self = shared_from_this();
     const auto list = drained_path(target.node);
     if (const auto synced = co_await client.sync(list); !synced)
@@ -335,7 +342,7 @@ coord::Task<Verdict> Drains::State::set_elsewhere(DrainTarget target, std::optio
 }
 
 // Returns false if the change belongs into the list.
-coord::Task<bool> Drains::State::add_recent(std::string id, std::optional<Drain> drain) {
+coord::Task<bool> Drains::State::add_recent(std::string id, std::optional<TimedDrain> drain) {
     const auto list_bytes = here.list_bytes();
     if (id.empty() || list_bytes < long_list_bytes || list_bytes > drained_bytes_max)
         co_return false;
@@ -345,11 +352,11 @@ coord::Task<bool> Drains::State::add_recent(std::string id, std::optional<Drain>
 
 Drains::Drains(coord::Client& client,
                std::string node,
-               std::function<std::int64_t()> clock_ms,
-               std::function<std::chrono::nanoseconds()> since_boot,
+               deadlines::DeadlineKeeper* deadlines,
+               std::function<host::BootTime()> boot_time,
                Listener told)
     : state_(std::make_shared<State>(
-          client, std::move(node), std::move(clock_ms), std::move(since_boot), std::move(told))) {}
+          client, std::move(node), deadlines, std::move(boot_time), std::move(told))) {}
 
 Drains::~Drains() { stop(); }
 
@@ -364,7 +371,6 @@ void Drains::start(Drained known, coord::Zxid at) {
 
 void Drains::stop() {
     state_->stopped = true;
-    state_->ends.stop();
     state_->renewing.stop();
     state_->amending.stop();
     state_->is_amended.notify();
@@ -372,12 +378,16 @@ void Drains::stop() {
 }
 
 void Drains::amend(DrainChange change) {
+    state_->counted_at = state_->boot_time();
     state_->pending = std::move(change);
     ++state_->amendments;
     state_->amending.wake();
 }
 
-const std::optional<DrainChange>& Drains::pending() const { return state_->pending; }
+const std::optional<DrainChange>& Drains::pending() const {
+    state_->count_down();
+    return state_->pending;
+}
 
 coord::Task<bool> Drains::await_amended(milliseconds patience) {
     const auto state = state_;
@@ -399,7 +409,7 @@ coord::Task<void> Drains::finish(milliseconds patience) {
     co_await renewed->wait();
 }
 
-coord::Task<Verdict> Drains::set(DrainTarget target, std::optional<Drain> drain) {
+coord::Task<Verdict> Drains::set(DrainTarget target, std::optional<TimedDrain> drain) {
     const auto state = state_;
     if (state->client.state() != coord::SessionState::connected)
         co_return refuse_drain("it is not reachable");

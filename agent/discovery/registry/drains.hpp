@@ -6,11 +6,13 @@
 // Thread:  agent.
 // Holds:   a host's list is authoritative, whoever wrote it, and survives every restart. If it is
 //          long, the host's own agent writes a change beside it, and renews it after a second without
-//          changes. It also removes expired drains. If it is not running, other agents do both.
+//          changes. If it is not running, other agents do that. The master removes expired drains.
 //          After a restore of the core, the host's own agent writes the drains that it knew.
 // Fails:   a Rejection if the ensemble refused the change. A malformed znode is skipped and
 //          counted: the drains stay as they were, and the next change replaces the znode.
 
+#include "agent/base/host/boot_time.hpp"
+#include "agent/cluster/deadlines/deadline_keeper.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/local_services.hpp"
 #include "coord/client/client.hpp"
@@ -42,8 +44,8 @@ public:
     // `told`: called with the drains on `node` once they are known, and after each change.
     Drains(coord::Client& client,
            std::string node,
-           std::function<std::int64_t()> clock_ms,  // milliseconds since 1970
-           std::function<std::chrono::nanoseconds()> since_boot,
+           deadlines::DeadlineKeeper* deadlines,  // may be null
+           std::function<host::BootTime()> boot_time,
            Listener told);
     ~Drains();
     Drains(const Drains&) = delete;
@@ -58,13 +60,14 @@ public:
     // Applies a change to this host's drains as soon as the ensemble is reachable. It replaces the
     // pending one. `told` includes it from its next call on.
     void amend(DrainChange change);
+    // The deadlines of its drains have the time that is left now.
     [[nodiscard]] const std::optional<DrainChange>& pending() const;
     // Returns false if a change is still pending after `patience`.
     coord::Task<bool> await_amended(std::chrono::milliseconds patience);
 
     // Drains the target, or ends its drain if `drain` is empty. Completes when the change is
     // committed; for this host, after `told`. While a change is pending, amend() this host instead.
-    coord::Task<Verdict> set(DrainTarget target, std::optional<Drain> drain);
+    coord::Task<Verdict> set(DrainTarget target, std::optional<TimedDrain> drain);
 
     // Whether anything is drained on that host, even while its agent is not running.
     [[nodiscard]] bool has(const std::string& node) const;

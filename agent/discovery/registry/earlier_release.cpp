@@ -21,6 +21,7 @@ namespace json = boost::json;
 
 constexpr const char* known_key = "known";
 constexpr const char* wanted_key = "wanted";
+constexpr const char* kept_key = "kept";
 
 // Recognizes the first release by its order of fields: a service began with its name, and a check's
 // type was not the last field of its definition. Later releases use the order in fields.hpp.
@@ -42,8 +43,15 @@ std::optional<Drain> maintenance_in(const json::value& line) {
 }
 
 // The first release keeps only a drain's reason. If the reason is unchanged, so is the drain.
-std::optional<Drain> complete(std::optional<Drain> found, const std::optional<Drain>& before) {
+std::optional<TimedDrain> complete(std::optional<TimedDrain> found,
+                                   const std::optional<TimedDrain>& before) {
     return found && before && found->reason == before->reason ? before : found;
+}
+
+std::string encode_wanted(const Drained& wanted, const host::BootStamp& kept_at) {
+    auto line = json::parse(encode(wanted));
+    line.as_object()[kept_key] = to_string(kept_at);
+    return json::serialize(line);
 }
 
 }  // namespace
@@ -65,14 +73,16 @@ std::optional<Drained> read_maintenance(const std::map<std::string, std::string>
 
 EarlierRelease::EarlierRelease(boost::asio::io_context& io,
                                host::Threads& threads,
-                               const fs::path& data_dir)
+                               const fs::path& data_dir,
+                               std::function<host::BootStamp()> now)
     : data_dir_(data_dir),
+      now_(std::move(now)),
       file_(io,
             threads,
             data_dir.empty() ? data_dir : data_dir / "drains.json",
             [this](const auto& write) {
                 write(known_key, encode(known_));
-                if (wanted_) write(wanted_key, encode(*wanted_));
+                if (wanted_) write(wanted_key, encode_wanted(*wanted_, kept_at_));
             }) {}
 
 void EarlierRelease::read_file() {
@@ -84,6 +94,10 @@ void EarlierRelease::read_file() {
         };
         known_ = read(known_key).value_or(Drained());
         wanted_ = read(wanted_key);
+        if (!wanted_) return;
+        const auto read_stamp = [](const JsonReader& in) { return in.text(kept_key); };
+        const auto stamp = decode_json<std::string>(lines.at(wanted_key), read_stamp);
+        kept_at_ = host::parse_boot_stamp(stamp.value.value_or(""));
     } catch (const std::runtime_error& malformed) {
         coord::logger("agent.registrar").warn("drains not read why=\"{}\"", malformed.what());
     }
@@ -104,14 +118,18 @@ EarlierRelease::take_over(const std::map<std::string, std::string>& lines) {
         for (auto& [id, drain] : found->services) drain = *complete(drain, known_.find(id));
         keep({known_, std::move(*found)});
     }
-    return wanted_ ? std::optional(DrainChange{known_, *wanted_}) : std::nullopt;
+    if (!wanted_) return std::nullopt;
+    DrainChange change{known_, *wanted_};
+    if (const auto age = kept_at_.age_at(now_())) change.count_down(*age);
+    return change;
 }
 
 void EarlierRelease::keep(const DrainChange& change) {
     known_ = change.before;
     wanted_ = change.after;
     file_.put(known_key, encode(known_));
-    file_.put(wanted_key, encode(*wanted_));
+    kept_at_ = now_();
+    file_.put(wanted_key, encode_wanted(*wanted_, kept_at_));
     file_.flush();
 }
 

@@ -12,12 +12,14 @@
 //          drains.json, which has the drains known to the last agent of this release.
 // Fails:   durable() returns the error of a write. A malformed drains.json is ignored.
 
+#include "agent/base/host/boot_time.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/local_services_file.hpp"
 
 #include <boost/asio/io_context.hpp>
 
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -29,12 +31,15 @@ std::optional<Drained> read_maintenance(const std::map<std::string, std::string>
 
 class EarlierRelease {
 public:
-    EarlierRelease(boost::asio::io_context& io,
-                   host::Threads& threads,
-                   const std::filesystem::path& data_dir);
+    EarlierRelease(
+        boost::asio::io_context& io,
+        host::Threads& threads,
+        const std::filesystem::path& data_dir,
+        std::function<host::BootStamp()> now = [] { return host::BootStamp(); });
 
     // Returns the change that the first release has made if it ran last, or else the one that is not
-    // confirmed yet. Call it once, at the start.
+    // confirmed yet. Call it once, at the start. The time since keep() counts for its drains, unless
+    // the host has booted meanwhile.
     std::optional<DrainChange> take_over(const std::map<std::string, std::string>& lines);
     // Keeps the change for take_over(), until confirm().
     void keep(const DrainChange& change);
@@ -48,6 +53,8 @@ private:
     void read_file();
 
     std::filesystem::path data_dir_;
+    std::function<host::BootStamp()> now_;
+    host::BootStamp kept_at_;
     Drained known_;
     std::optional<Drained> wanted_;  // until it is confirmed
     RegistrationsFile file_;

@@ -98,7 +98,7 @@ public:
     // Replaces all drains. They may name services that are not registered now.
     void set_drained(const Drained& drained);
     // Changes a single service's drain. Its line in the file is short, however many are drained.
-    void set_drained(const std::string& service_id, std::optional<Drain> drain);
+    void set_drained(const std::string& service_id, std::optional<TimedDrain> drain);
     // Writes the line with all drains, which earlier releases read. It replaces those of single ones.
     void list_drains();
     // Drains the host for a shutdown, or ends that drain. A regular drain of the host takes
@@ -198,7 +198,7 @@ private:
     // Adds to the usage of the owner.
     void count(const Owner& owner, std::ptrdiff_t services, std::ptrdiff_t checks);
     void touch_owner(const std::string& service_id);
-    void drain_service(const std::string& id, std::optional<Drain> drain);
+    void drain_service(const std::string& id, std::optional<TimedDrain> drain);
     void touch_node();
     void apply_checks(const std::vector<Check>& checks, ServiceDefinition& service) const;
     void drain_node();

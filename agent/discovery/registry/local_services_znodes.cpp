@@ -59,7 +59,7 @@ void Registrations::set_drained(const Drained& drained) {
     for (const auto& id : changed) drain_service(id, drained.find(id));
 }
 
-void Registrations::set_drained(const std::string& service_id, std::optional<Drain> drain) {
+void Registrations::set_drained(const std::string& service_id, std::optional<TimedDrain> drain) {
     if (drained_.find(service_id) == drain) return;
     changes_.keys.insert(to_key(recent_drain_key, service_id));
     has_recent_drains_ = true;
@@ -70,7 +70,7 @@ void Registrations::list_drains() {
     if (std::exchange(has_recent_drains_, false)) changes_.keys.insert(std::string(drained_key));
 }
 
-void Registrations::drain_service(const std::string& id, std::optional<Drain> drain) {
+void Registrations::drain_service(const std::string& id, std::optional<TimedDrain> drain) {
     drained_.set(id, std::move(drain));
     if (services_.contains(id)) changes_.keys.insert(to_key(service_key, id));
     touch_owner(id);
@@ -151,7 +151,7 @@ void Registrations::set_seen_port(const std::string& id, SeenPort seen) {
 }
 
 void Registrations::drain_node() {
-    const auto& drain = drained_.host ? drained_.host : shutdown_;
+    const auto drain = drained_.host ? std::optional<Drain>(drained_.host) : shutdown_;
     if (std::exchange(node_.drain, drain) != drain) touch_node();
 }
 

@@ -23,7 +23,7 @@ std::string apply_line(std::string_view line, Drained& to, std::vector<std::stri
     const JsonReader in(value, error);
     const auto id = read_component(change.key());
     if (!id || id->empty()) in.wrong(change.key(), "an id, escaped as in a path");
-    std::optional<Drain> drain;
+    std::optional<TimedDrain> drain;
     if (!change.value().is_null()) drain = read_limited_drain(in, change.key());
     if (!error.empty()) return error;
     to.set(*id, std::move(drain));
@@ -33,10 +33,9 @@ std::string apply_line(std::string_view line, Drained& to, std::vector<std::stri
 
 }  // namespace
 
-std::string encode_recent(const std::string& service_id, const std::optional<Drain>& drain) {
-    json::object line;
-    line[escape_component(service_id)] = drain ? json::value(to_json(*drain)) : json::value();
-    return json::serialize(line);
+std::string encode_recent(const std::string& service_id, const std::optional<TimedDrain>& drain) {
+    return "{" + json::serialize(escape_component(service_id)) + ":" +
+           (drain ? encode(*drain) : "null") + "}";
 }
 
 std::string apply_recent(std::string_view lines, Drained& to, std::vector<std::string>& changed) {

@@ -17,7 +17,7 @@
 namespace agent::registry {
 
 // One line, without its end.
-std::string encode_recent(const std::string& service_id, const std::optional<Drain>& drain);
+std::string encode_recent(const std::string& service_id, const std::optional<TimedDrain>& drain);
 
 // Applies the lines in order. Returns what is wrong with the first malformed one, which is skipped,
 // like all others of its kind. `changed` gets the services of the lines.

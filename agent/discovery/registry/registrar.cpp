@@ -144,7 +144,7 @@ void Registrar::report_failure(const std::string& id, std::string why) {
     state_->failures.add(service.definition.name, {service.registered_ms, std::move(why)});
 }
 
-coord::Task<Verdict> Registrar::drain(DrainTarget target, std::optional<Drain> drain) {
+coord::Task<Verdict> Registrar::drain(DrainTarget target, std::optional<TimedDrain> drain) {
     const auto state = state_;
     assert(state->owner.here());
     if (drain) drain->reason = valid_utf8(drain->reason, reason_bytes_max);

@@ -48,14 +48,10 @@ struct RegistrarOptions {
     std::chrono::milliseconds output_sync_interval{300'000};
     std::chrono::milliseconds patience{5'000};  // for the ensemble to take a write
     std::function<std::int64_t()> clock_ms;     // milliseconds since 1970
-    // The same by the core's clock, by which drains end. Empty: clock_ms.
-    std::function<std::int64_t()> core_clock_ms = {};
+    deadlines::DeadlineKeeper* deadlines =
+        nullptr;                  // null: this agent ends no drain that the core has
     std::string moved_from = {};  // the host's address before this start, if it has lost that
     coord::Zxid saved_at{};  // of the saved catalog; it tells whether the core was restored since
-    // The steady clock will do for a host that is never suspended.
-    std::function<std::chrono::nanoseconds()> since_boot = [] {
-        return std::chrono::steady_clock::now().time_since_epoch();
-    };
     std::function<host::BootStamp()> boot_clock = [] { return host::BootStamp(); };
 };
 
@@ -112,7 +108,7 @@ public:
     // this host. Another host's agent follows soon. Deregistration ends a service's drain.
     // Without the core, a change on this host takes effect here and is stored; it fails as
     // `unpublished` if the core is not back within `patience`. One on another host is refused.
-    coord::Task<Verdict> drain(DrainTarget target, std::optional<Drain> drain);
+    coord::Task<Verdict> drain(DrainTarget target, std::optional<TimedDrain> drain);
     // Drains this host while it shuts down. The drain ends with this process, or with a call
     // without `drain`.
     coord::Task<Verdict> drain_for_shutdown(std::optional<Drain> drain);

@@ -36,7 +36,7 @@ Rejection report_refused(const std::string& what, bool is_drain, const Rejection
 }  // namespace
 
 // While one change waits for the ensemble, all later ones join it, so that they keep their order.
-coord::Task<Verdict> Registrar::State::drain_here(std::string id, std::optional<Drain> drain) {
+coord::Task<Verdict> Registrar::State::drain_here(std::string id, std::optional<TimedDrain> drain) {
     const auto self = shared_from_this();
     const auto has_core = [this] { return client.state() == coord::SessionState::connected; };
     const auto what = std::string(drain ? "the drain of " : "the end of the drain of ") +
@@ -72,7 +72,8 @@ coord::Task<Verdict> Registrar::State::drain_here(std::string id, std::optional<
     co_return failed;
 }
 
-Verdict Registrar::State::drain_without_core(const std::string& id, std::optional<Drain> drain) {
+Verdict Registrar::State::drain_without_core(const std::string& id,
+                                             std::optional<TimedDrain> drain) {
     auto drained = registrations.drained();
     auto change = drains.pending().value_or(DrainChange{drained, drained});
     change.set(id, drain);
@@ -88,16 +89,16 @@ Verdict Registrar::State::drain_without_core(const std::string& id, std::optiona
     return {};
 }
 
-// A drain that is in the ensemble ends there.
+// The master ends the drains that the ensemble has.
 void Registrar::State::end_unpublished_drains() {
     const auto change = drains.pending().value_or(DrainChange());
     for (const auto& id : change.changed()) {
-        const auto until_ms = change.after.find(id).value_or(Drain()).until_ms;
-        if (until_ms == 0) continue;
-        const std::chrono::milliseconds left(until_ms - options.core_clock_ms());
-        if (left.count() > 0)
+        const auto drain = change.after.find(id);
+        if (!drain || drain->until_ms == 0 || drain->deadline.at) continue;
+        const auto left = drain->deadline.length(drain->until_ms, options.clock_ms());
+        if (left.count() > 1)
             ending_drains.wake_after(
-                std::min<std::chrono::milliseconds>(left, std::chrono::minutes(1)));
+                std::min<std::chrono::milliseconds>(left, std::chrono::seconds(10)));
         else
             drain_without_core(id, std::nullopt);
     }

@@ -31,8 +31,8 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     void write_lines();
     void apply();
     void set_drained(const Drained& drained, const std::vector<std::string>* changed);
-    coord::Task<Verdict> drain_here(std::string id, std::optional<Drain> drain);
-    Verdict drain_without_core(const std::string& id, std::optional<Drain> drain);
+    coord::Task<Verdict> drain_here(std::string id, std::optional<TimedDrain> drain);
+    Verdict drain_without_core(const std::string& id, std::optional<TimedDrain> drain);
     void end_unpublished_drains();
     [[nodiscard]] std::string path_of_service(const std::string& id) const;
     [[nodiscard]] std::string path_of_check(const std::string& id) const;

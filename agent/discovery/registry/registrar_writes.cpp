@@ -24,7 +24,7 @@ Registrar::State::State(boost::asio::io_context& io,
           file_path(),
           [this](const auto& write) { registrations.each_line(write); },
           [this] { host::stamp_file(file_path(), options.boot_clock()); }),
-      earlier(io, threads, options.data_dir),
+      earlier(io, threads, options.data_dir, options.boot_clock),
       conflict(client, options.node, options.data_dir),
       reconciler(
           io,
@@ -50,20 +50,21 @@ Registrar::State::State(boost::asio::io_context& io,
               registrations.confirm_gone(path);
               write_lines();
           }),
-      drains(client,
-             options.node.name,
-             options.clock_ms,
-             options.since_boot,
-             [this](const auto& drained, const auto* changed) {
-                 set_drained(drained, changed);
-                 apply();
-                 if (drains.pending() && !earlier.has_change()) earlier.keep(*drains.pending());
-                 // At once: a restart must not repeat a change that others have since taken back.
-                 if (!drains.pending() && earlier.has_change()) earlier.confirm(drained);
-                 if (!drains.pending() && std::exchange(drains_confirmed, false))
-                     confirming_drains.wake_after(std::chrono::seconds(1));
-                 if (!std::exchange(drained_known, true)) reconciler.on_session_state(session);
-             }),
+      drains(
+          client,
+          options.node.name,
+          options.deadlines,
+          [this] { return options.boot_clock().time; },
+          [this](const auto& drained, const auto* changed) {
+              set_drained(drained, changed);
+              apply();
+              if (drains.pending() && !earlier.has_change()) earlier.keep(*drains.pending());
+              // At once: a restart must not repeat a change that others have since taken back.
+              if (!drains.pending() && earlier.has_change()) earlier.confirm(drained);
+              if (!drains.pending() && std::exchange(drains_confirmed, false))
+                  confirming_drains.wake_after(std::chrono::seconds(1));
+              if (!std::exchange(drained_known, true)) reconciler.on_session_state(session);
+          }),
       failures(client, options.node.name),
       tag_answers(client, tags_root),
       telling_checks(
@@ -75,7 +76,6 @@ Registrar::State::State(boost::asio::io_context& io,
     for (auto* loop : {&telling_checks, &syncing_outputs, &confirming_drains, &ending_drains})
         loop->start_asleep();
     registrations.set_boot_clock(options.boot_clock);
-    if (!options.core_clock_ms) options.core_clock_ms = options.clock_ms;
     add_write_metrics();
     name_taken.set(!conflict.describe().empty());
 }

@@ -14,7 +14,7 @@ const Drain revoked{.reason = "revoked", .now = true};
 coord::Task<void> leave_word(coord::Client& client, std::string node, std::int64_t now_ms) {
     constexpr std::chrono::milliseconds lasts = std::chrono::hours(1);
     Drained drained;
-    drained.host = revoked;
+    drained.host = TimedDrain(revoked, {lasts.count()});
     drained.host->until_ms = now_ms + lasts.count();
     const auto path = drained_path(node);
     static_cast<void>(co_await client.ensure_path(path));

@@ -93,7 +93,6 @@ TEST_F(EnsembleClockTest, notices_by_itself_that_all_clocks_have_stepped) {
         EXPECT_EQ(clock_->ahead(), 0s);
         return clock_->now_ms() > noon_ms + step_ms / 2;
     }));
-    EXPECT_NEAR(static_cast<double>(clock_->now_before_step_ms()), noon_ms, 60'000);
 }
 
 TEST_F(EnsembleClockTest, is_this_hosts_if_the_core_refuses_to_tell) {

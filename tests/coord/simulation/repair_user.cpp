@@ -23,6 +23,7 @@ RepairUser::RepairUser(SimulatedWorld& world,
             catalog_,
             {.node = node,
              .clock_ms = [] { return 0; },
+             .boot_time = [] { return agent::host::BootTime(); },
              .is_down = [](const auto&) { return true; }}) {}
 
 void RepairUser::start() {

@@ -76,6 +76,18 @@ TEST_F(UpdateZoneTest, converts_an_srv_record_and_its_address_to_one_instance) {
     EXPECT_TRUE(made.put[0].dns->has_address);
 }
 
+TEST_F(UpdateZoneTest, a_renewal_of_one_record_of_an_instance_counts_after_a_step_back) {
+    auto earlier = own(rr::a, support::address(5));
+    earlier.expires_ms = 86'400'000;
+    earlier.deadline = {60'000, agent::ClusterTime{70'000}};
+    auto renewed = own(rr::srv, srv_);
+    renewed.deadline = {60'000};
+
+    EXPECT_EQ(change({earlier, renewed}).put.at(0).deadline, renewed.deadline);
+    renewed.deadline.at = agent::ClusterTime{69'000};
+    EXPECT_EQ(change({earlier, renewed}).put.at(0).deadline, earlier.deadline);
+}
+
 TEST_F(UpdateZoneTest, converts_an_outside_srv_target_to_a_hostname) {
     const auto made = change({own(rr::srv, support::srv(3, 1, 80, "Host.example"))});
 

@@ -42,10 +42,11 @@ std::string allowed(const CoreClient& client, std::string_view path) {
     return all;
 }
 
-TEST(ZnodeRules, a_server_removes_the_persistent_permits_of_another_host) {
+TEST(ZnodeRules, a_server_ends_the_persistent_permits_of_another_host) {
     const CoreClient server{"host1", true, {}};
 
-    EXPECT_EQ(allowed(server, "/roster/repairs/host2"), "rd");
+    EXPECT_EQ(allowed(server, "/roster/repairs/host2"), "rwd");
+    EXPECT_TRUE(judge(server, {Kind::write, "/roster/repairs/host2"}).spares_ephemerals);
     EXPECT_TRUE(judge(server, {Kind::remove, "/roster/repairs/host2"}).spares_ephemerals);
     EXPECT_EQ(allowed(agent_of("host1"), "/roster/repairs/host2"), "r");
 }
@@ -59,6 +60,7 @@ TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) 
                             "/roster/witnesses/host%201",
                             "/roster/namesakes/1a@host%201",
                             "/roster/clock/host2",
+                            "/roster/deadlines/elapsed",
                             "/services/web/1@host%201",
                             "/services/web/a@b@host%201",
                             "/services/web",

@@ -37,7 +37,10 @@ protected:
         return done ? coord::Error{} : done.error();
     }
     bool expire(const std::string& path, std::int64_t now_ms) {
-        return run_task(io_, expire_dynamic(agent_.client(), path, now_ms)).value();
+        const auto is_over = [now_ms](auto until_ms, auto&) {
+            return until_ms != 0 && until_ms <= now_ms;
+        };
+        return run_task(io_, expire_dynamic(agent_.client(), path, is_over)).value();
     }
 
     coord::RunningCore core_{quick_core()};

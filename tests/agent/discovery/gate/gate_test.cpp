@@ -1,6 +1,7 @@
 #include "agent/discovery/gate/gate.hpp"
 
 #include "agent/discovery/expectations/expectation.hpp"
+#include "tests/support/deadline_master.hpp"
 #include "tests/support/run_until.hpp"
 #include "tests/support/running_core.hpp"
 
@@ -22,9 +23,9 @@ struct GateHost {
         : client(io, {.connect = "127.0.0.1:" + std::to_string(core.port()), .resume = {}}),
           gate(client,
                catalog,
-               {node,
-                [this] { return steady_ms() + clock_step_ms; },
-                [this] { return clock_step_ms; }}) {
+               {.node = node,
+                .clock_ms = [this] { return steady_ms() + clock_step_ms; },
+                .deadlines = &master.keeper}) {
         client.on_state([this](auto state) { gate.on_session_state(state); });
         gate.subscribe([this](const auto& now) { planned = now; });
         catalog.start();
@@ -44,6 +45,7 @@ struct GateHost {
         EXPECT_TRUE(run_until(io, [this] { return planned != nullptr; }));
     }
     ~GateHost() {
+        master.keeper.stop();
         catalog.stop();
         client.abandon();
     }
@@ -51,6 +53,7 @@ struct GateHost {
     std::int64_t clock_step_ms = 0;
     coord::Client client;
     catalog::Catalog catalog{client};
+    DeadlineMaster master{client};
     Gate gate;
     std::shared_ptr<const PlannedWork> planned;
     std::string path;
@@ -162,13 +165,34 @@ TEST_F(Gates, a_permit_ends_with_its_release_its_deadline_or_its_session) {
 TEST_F(Gates, a_permit_keeps_its_length_when_the_clock_steps) {
     ASSERT_EQ(take(first), Answer::go);
     ASSERT_TRUE(is_soon_out("host/1", true));
-    const auto read_deadline = [&] { return second.planned->hosts.at(0)->permits.at(0).until_ms; };
-    const auto until_ms = read_deadline();
+    const auto read_end = [&] { return second.planned->hosts.at(0)->permits.at(0).until_ms; };
+    const auto until_ms = read_end();
 
     for (const auto step_ms : {86'400'000, 3'600'000}) {
+        second.clock_step_ms = std::int64_t{2} * step_ms;
         first.clock_step_ms = step_ms;
-        EXPECT_TRUE(run_until(io, [&] { return read_deadline() == until_ms + step_ms; }));
+        EXPECT_EQ(take(second), Answer::wait);
+        EXPECT_TRUE(
+            run_until(io, [&] { return std::abs(read_end() - until_ms - step_ms) < 60'000; }));
     }
+}
+
+TEST_F(Gates, the_master_ends_the_permit_of_a_host_that_does_not_come_back) {
+    request.permit.reboots = true;
+    request.lasts = std::chrono::hours(1);
+    ASSERT_EQ(take(first), Answer::go);
+    ASSERT_TRUE(is_soon_out("host/1", true));
+    run_task(io, first.client.close(std::chrono::seconds(5)));
+    second.master.booted_ms = steady_ms() + 86'400'000;
+    second.clock_step_ms = 86'400'000;
+    second.master.keeper.begin();
+    ASSERT_TRUE(run_until(
+        io, [&] { return second.planned->hosts.at(0)->permits.at(0).deadline.at.has_value(); }));
+    EXPECT_EQ(take(second), Answer::wait);
+
+    second.master.skipped += std::chrono::hours(1);
+
+    EXPECT_TRUE(run_until(io, [&] { return second.planned->hosts.empty(); }));
 }
 
 TEST_F(Gates, the_permit_of_a_reboot_outlasts_the_session_and_is_inherited) {

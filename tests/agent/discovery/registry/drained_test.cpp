@@ -9,8 +9,9 @@ namespace {
 
 TEST(Drained, comes_back_from_its_json) {
     Drained drained{.host = Drain{.reason = "kernel", .until_ms = 7}, .services = {}};
-    drained.services["web-1"] = {.reason = "\"disk\"", .now = true};
+    drained.services["web-1"] = Drain{.reason = "\"disk\"", .now = true};
     drained.services["a/b \xff"] = {};
+    drained.services["timed"] = {Drain{.reason = "", .until_ms = 7}, {3000, ClusterTime{5}}};
 
     const auto back = decode_drained(encode(drained));
 
@@ -33,8 +34,8 @@ TEST(DrainChange, sets_what_it_was_given_whatever_the_list_has_by_then) {
 
 TEST(Drained, is_written_as_earlier_releases_read_it) {
     Drained drained{.host = Drain{.reason = "kernel"}, .services = {}};
-    drained.services["a"] = drained.services["b\"/"] = {.reason = "x"};
-    drained.services["c"] = {.reason = "y", .until_ms = 7, .now = true};
+    drained.services["a"] = drained.services["b\"/"] = Drain{.reason = "x"};
+    drained.services["c"] = Drain{.reason = "y", .until_ms = 7, .now = true};
 
     EXPECT_EQ(encode(drained),
               R"({"host":{"reason":"kernel"},"services":{"a":{"reason":"x"},)"
@@ -44,7 +45,7 @@ TEST(Drained, is_written_as_earlier_releases_read_it) {
 TEST(Drained, becomes_another_list_by_what_differs) {
     Drained from{.host = Drain{}, .services = {{"a", {}}, {"b", {}}, {"d", {}}}};
     const Drained to{.host = std::nullopt,
-                     .services = {{"b", {.reason = "x"}}, {"c", {}}, {"d", {}}}};
+                     .services = {{"b", Drain{.reason = "x"}}, {"c", {}}, {"d", {}}}};
 
     EXPECT_EQ(from.differences(to), (std::vector<std::string>{"a", "b", "c"}));
     EXPECT_TRUE(from.become(to));
@@ -78,13 +79,23 @@ TEST(Drained, refuses_what_would_be_too_long_when_written_again) {
     EXPECT_EQ(decode_drained(text + "}}").error, "too long");
 }
 
-TEST(Drained, knows_which_drain_ends_first) {
-    Drained drained{.host = Drain{.reason = "", .until_ms = 20}, .services = {}};
-    EXPECT_EQ(drained.next_end(), 20);
+TEST(DrainChange, counts_down_only_the_drains_that_the_master_does_not_time) {
+    const Drain timed{.reason = "", .until_ms = 7};
+    const Drained seen{.host = TimedDrain(timed, {9000}), .services = {}};
+    DrainChange change{seen, seen};
+    change.set("long", TimedDrain(timed, {9000}));
+    change.set("short", TimedDrain(timed, {1000}));
+    change.set("restored", TimedDrain(timed, {9000, ClusterTime{5}}));
+    change.set("endless", Drain{});
 
-    drained.services["a"] = {.reason = "", .until_ms = 10};
-    drained.services["b"] = {};
-    EXPECT_EQ(drained.next_end(), 10);
+    change.count_down(std::chrono::seconds(2));
+
+    const auto lasts_ms = [&](const char* id) { return change.after.find(id)->deadline.lasts_ms; };
+    EXPECT_EQ(lasts_ms("long"), 7000);
+    EXPECT_EQ(lasts_ms("short"), 1);
+    EXPECT_EQ(lasts_ms("restored"), 9000);
+    EXPECT_EQ(lasts_ms("endless"), 0);
+    EXPECT_EQ(lasts_ms(""), 9000);
 }
 
 }  // namespace

@@ -1,13 +1,12 @@
 #include "agent/discovery/registry/drains.hpp"
 
-#include "agent/base/host/clocks.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
+#include "tests/support/deadline_master.hpp"
 #include "tests/support/running_agent.hpp"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cstddef>
 
 namespace agent::registry {
@@ -18,15 +17,22 @@ using coord::run_until;
 
 constexpr std::int64_t day_ms = 86'400'000;
 
-// The parameter: how far this host's clock is ahead of the core's.
+TimedDrain lasting(std::int64_t ms) {
+    return {Drain{.reason = "", .until_ms = 1'769'000'000'000 + ms}, {ms}};
+}
+
+// The parameter: how far the master's clock is ahead of the clock of whoever drains.
 class DrainsTest : public testing::TestWithParam<std::int64_t> {
 protected:
     DrainsTest() {
+        master_.booted_ms += GetParam();
+        master_.keeper.begin();
         client_.start();
         drains_.start();
         EXPECT_TRUE(run_until(io_, [this] { return told_.size() == 1; }));
     }
     ~DrainsTest() override {
+        master_.keeper.stop();
         drains_.stop();
         client_.abandon();
     }
@@ -35,7 +41,7 @@ protected:
         options.connect = address_of(core);
         return options;
     }
-    Verdict set(const std::string& id, std::optional<Drain> drain) {
+    Verdict set(const std::string& id, std::optional<TimedDrain> drain) {
         return run_task(io_, drains_.set({"host1", id}, std::move(drain)));
     }
 
@@ -58,22 +64,15 @@ protected:
         return decode_drained(content(drained_path(node))).value.value();
     }
 
-    // The core's time is always 1000.
-    coord::ServerOptions core_at_1000() {
-        auto options = quick_core();
-        options.wall_clock_ms = [this] { return core_ms_.load(); };
-        return options;
-    }
-
-    std::atomic<std::int64_t> core_ms_{1000};
-    coord::RunningCore core_{core_at_1000()};
+    coord::RunningCore core_{quick_core()};
     boost::asio::io_context io_;
     coord::Client client_{io_, options_of(core_)};
     std::vector<Drained> told_;
+    DeadlineMaster master_{client_};
     Drains drains_{client_,
                    "host1",
-                   [] { return 1000 + GetParam(); },
-                   [] { return host::linux_clocks().since_boot(); },
+                   &master_.keeper,
+                   [this] { return master_.boot_time(); },
                    [this](const auto& drained, const auto*) { told_.push_back(drained); }};
 };
 
@@ -92,35 +91,43 @@ TEST_P(DrainsTest, tell_of_their_own_host_before_a_change_completes) {
 }
 
 TEST_P(DrainsTest, end_by_themselves) {
-    ASSERT_FALSE(set("", Drain{.reason = "", .until_ms = 1000 + day_ms / 24}));
-    ASSERT_FALSE(set("db", Drain{.reason = "", .until_ms = 1050}));
+    ASSERT_FALSE(set("", lasting(day_ms / 24)));
+    ASSERT_FALSE(set("db", lasting(50)));
     ASSERT_FALSE(set("web", Drain{}));
     EXPECT_TRUE(run_until(io_, [this] { return !told_.back().find("db"); }));
     EXPECT_TRUE(told_.back().host) << "it has an hour left";
 
-    ASSERT_FALSE(set("", Drain{.reason = "", .until_ms = 1100}));
+    ASSERT_FALSE(set("", lasting(100)));
 
     EXPECT_TRUE(run_until(io_, [this] { return !told_.back().host; }));
     EXPECT_TRUE(told_.back().find("web"));
 }
 
-TEST_P(DrainsTest, end_by_the_clock_of_the_server_that_wrote_them) {
-    ASSERT_FALSE(set("db", Drain{.reason = "", .until_ms = 1050}));
-    EXPECT_TRUE(run_until(io_, [this] { return !told_.back().find("db"); }));
+TEST_P(DrainsTest, of_an_earlier_release_end_at_their_time_of_day) {
+    ASSERT_FALSE(set("web", Drain{.reason = "", .until_ms = master_.now_ms() + day_ms / 24}));
+    ASSERT_FALSE(set("db", Drain{.reason = "", .until_ms = master_.now_ms() + 50}));
 
-    core_ms_ = 1000 + 3 * day_ms;
-    ASSERT_FALSE(set("db", Drain{.reason = "", .until_ms = core_ms_ + 50}));
-    ASSERT_FALSE(set("web", Drain{.reason = "", .until_ms = core_ms_ + day_ms}));
+    EXPECT_TRUE(run_until(io_, [this] { return !told_.back().find("db"); }));
+    EXPECT_TRUE(told_.back().find("web"));
+}
+
+TEST_P(DrainsTest, end_only_while_there_is_a_master) {
+    master_.keeper.end();
+    ASSERT_FALSE(set("db", lasting(1)));
+    master_.skipped += std::chrono::hours(1);
+    ASSERT_FALSE(set("web", lasting(day_ms / 48)));
+    EXPECT_TRUE(list("host1").find("db"));
+
+    master_.keeper.begin();
 
     EXPECT_TRUE(run_until(io_, [this] { return !told_.back().find("db"); }));
     EXPECT_TRUE(told_.back().find("web"));
 }
 
 TEST_P(DrainsTest, end_also_on_hosts_without_an_agent) {
-    ASSERT_FALSE(
-        run_task(io_, drains_.set({"router", "db"}, Drain{.reason = "", .until_ms = 1050})));
+    ASSERT_FALSE(run_task(io_, drains_.set({"router", "db"}, lasting(50))));
     ASSERT_FALSE(run_task(io_, drains_.set({"router", "web"}, Drain{})));
-    ASSERT_FALSE(run_task(io_, drains_.set({"switch", ""}, Drain{.reason = "", .until_ms = 1060})));
+    ASSERT_FALSE(run_task(io_, drains_.set({"switch", ""}, lasting(60))));
     EXPECT_TRUE(run_until(io_, [this] { return drains_.has("switch"); }));
 
     EXPECT_TRUE(run_until(io_, [this] { return !drains_.has("switch"); }));
@@ -139,6 +146,17 @@ TEST_P(DrainsTest, stay_when_somebody_writes_nonsense_and_replace_it) {
 
     ASSERT_FALSE(set("db", Drain{}));
     EXPECT_TRUE(told_.back().find("db"));
+}
+
+TEST_P(DrainsTest, stay_when_a_malformed_list_mentions_an_end) {
+    const std::string malformed = R"({"host":{"until":7})";
+    ASSERT_FALSE(set("web", Drain{"disk"}));
+    ASSERT_TRUE(run_task(io_, client_.set_data(drained_path("host1"), malformed)));
+
+    ASSERT_FALSE(run_task(io_, drains_.set({"switch", ""}, lasting(1))));
+    EXPECT_TRUE(run_until(io_, [this] { return content(drained_path("switch")).empty(); }));
+
+    EXPECT_EQ(content(drained_path("host1")), malformed);
 }
 
 TEST_P(DrainsTest, are_written_beside_a_long_list_and_then_into_it) {
@@ -163,8 +181,8 @@ TEST_P(DrainsTest, are_written_beside_a_long_list_and_then_into_it) {
 
 TEST_P(DrainsTest, end_by_themselves_beside_a_long_list) {
     make_long("host1");
-    ASSERT_FALSE(set("web", Drain{.reason = "", .until_ms = 1050}));
-    ASSERT_FALSE(set("db", Drain{.reason = "", .until_ms = 1000 + day_ms}));
+    ASSERT_FALSE(set("web", lasting(50)));
+    ASSERT_FALSE(set("db", lasting(day_ms)));
 
     EXPECT_TRUE(run_until(io_, [this] { return list("host1").services.size() == 201; }));
     EXPECT_TRUE(run_until(io_, [this] { return !told_.back().find("web"); }));
@@ -190,8 +208,8 @@ TEST_P(DrainsTest, are_changed_by_other_agents_while_the_newest_are_beside_the_l
     Drains elsewhere(
         client_,
         "host2",
-        [] { return 1000; },
-        [] { return host::linux_clocks().since_boot(); },
+        nullptr,
+        [this] { return master_.boot_time(); },
         [](const auto&, const auto*) {});
     elsewhere.start();
     make_long("host1");

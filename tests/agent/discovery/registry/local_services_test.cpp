@@ -577,7 +577,7 @@ TEST_F(RegistrationsTest, come_back_from_their_lines_as_they_were) {
     service.checks[0].header = {{"Authorization", "secret"}};
     ASSERT_FALSE(put(service));
     ASSERT_FALSE(state_.apply_config({test_service("db", "db")}, {test_ttl_check("n")}, 5));
-    state_.set_drained({.host = Drain{"kernel"}, .services = {{"db", {.reason = "disk"}}}});
+    state_.set_drained({.host = Drain{"kernel"}, .services = {{"db", Drain{"disk"}}}});
     state_.set_status("n", {Health::passing, "fine"});
     ASSERT_FALSE(put(test_service("gone", "gone")));
     ASSERT_FALSE(state_.remove_service("gone"));
@@ -607,7 +607,7 @@ TEST_F(RegistrationsTest, keep_drains_as_maintenance_too_for_the_first_release) 
     ASSERT_FALSE(put(web()));
     state_.take_changes();
 
-    state_.set_drained({.host = Drain{"kernel"}, .services = {{"web-1", {.reason = "disk"}}}});
+    state_.set_drained({.host = Drain{"kernel"}, .services = {{"web-1", Drain{"disk"}}}});
 
     EXPECT_EQ(state_.take_changes().keys, (Paths{"drained", "node", "service/web-1"}));
     const std::string mark = R"("maintenance":{"reason":"disk"})";
@@ -638,7 +638,8 @@ TEST_F(RegistrationsTest, write_a_short_line_for_each_drain_and_then_the_list) {
                               {"drained/a", *state_.line("drained/a")},
                               {"drained/web-1", *state_.line("drained/web-1")}})
                     .empty());
-    EXPECT_EQ(again.drained(), (Drained{.host = {}, .services = {{"b", {}}, {"web-1", {"disk"}}}}));
+    EXPECT_EQ(again.drained(),
+              (Drained{.host = {}, .services = {{"b", {}}, {"web-1", Drain{"disk"}}}}));
     for (auto* state : {&state_, &again}) {
         state->take_changes();
         state->list_drains();

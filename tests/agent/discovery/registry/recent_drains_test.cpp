@@ -17,8 +17,8 @@ TEST(RecentDrains, are_applied_in_order) {
 
     EXPECT_EQ(drained.host, Drain{});
     EXPECT_EQ(drained.services,
-              (std::map<std::string, Drain>{{"a", {"again"}},
-                                            {"c/\xff", {.reason = "x", .until_ms = 7}}}));
+              (std::map<std::string, TimedDrain>{{"a", Drain{"again"}},
+                                                 {"c/\xff", Drain{.reason = "x", .until_ms = 7}}}));
     EXPECT_EQ(changed, (std::vector<std::string>{"a", "c/\xff", "a", "b"}));
 }
 
