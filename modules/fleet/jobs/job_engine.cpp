@@ -330,7 +330,10 @@ OwnProgress& JobEngine::progress() const { return state_->progress; }
 Problems JobEngine::problems() const {
     auto all = state_->progress.problems();
     if (state_->dispatcher && state_->knows_hosts)
-        add_problems(all, find_stuck_jobs(state_->cache->index(), state_->options.clock_ms()));
+        add_problems(all,
+                     find_stuck_jobs(state_->cache->index(),
+                                     std::chrono::steady_clock::now(),
+                                     state_->options.clock_ms()));
     return all;
 }
 

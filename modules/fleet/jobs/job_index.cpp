@@ -75,6 +75,7 @@ coord::Fallible JobIndex::put_job(Number number, const coord::CachedZnode& znode
     auto& entry = entries_[number];
     entry.job = store(std::move(*read.value), znode.stat);
     entry.stamp = stamp_;
+    entry.seen_at = std::chrono::steady_clock::now();
     return outcome_of_decoding(read.error);
 }
 
@@ -88,6 +89,7 @@ JobIndex::put_task(const std::string& host, Number number, const coord::CachedZn
     auto& entry = entries_[number];
     entry.tasks.insert_or_assign(host, store(std::move(*read.value), znode.stat));
     entry.stamp = stamp_;
+    entry.seen_at = std::chrono::steady_clock::now();
     return outcome_of_decoding(read.error);
 }
 

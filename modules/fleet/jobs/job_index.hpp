@@ -3,7 +3,7 @@
 //
 // Fed by:  JobCache, with each znode that has changed.
 // Read by: Planner, http.
-// Thread:  agent; it has no clock.
+// Thread:  agent.
 // Holds:   a task that cannot be read is `unknown`, so that no host can hold up a job with one.
 //          Progress whose znode disappears without a result is `lost`, and is remembered.
 // Fails:   put() fails for a znode that it skips.
@@ -40,6 +40,7 @@ struct JobEntry {
     std::optional<Stored<Job>> job;  // missing: the tasks were read first, or are left over
     std::map<std::string, Stored<HostTask>, std::less<>> tasks;  // by host
     std::uint64_t stamp = 0;                                     // of its last change
+    std::chrono::steady_clock::time_point seen_at = {};          // when this agent read that change
 
     [[nodiscard]] bool is_running() const { return job && job->value.state == JobState::running; }
     // These need the job. Null if the host has no task in its present step.

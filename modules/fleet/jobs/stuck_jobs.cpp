@@ -11,15 +11,13 @@ namespace agent::jobs {
 namespace {
 
 // Returns why a running job does not go on; empty if it does.
-std::string find_standstill(const JobEntry& entry, std::int64_t now_ms) {
-    auto changed_ms = entry.job->changed_ms;
+std::string find_standstill(const JobEntry& entry, std::chrono::steady_clock::time_point now) {
     std::string why = "no host has a task";
     for (const auto& [host, task] : entry.tasks) {
-        changed_ms = std::max(changed_ms, task.changed_ms);
         if (is_claimed(task.value.state)) return {};
         if (task.value.state == TaskState::ordered) why = host + " has not taken its task";
     }
-    return std::chrono::milliseconds(now_ms - changed_ms) < stuck_after ? "" : why;
+    return now - entry.seen_at < stuck_after ? "" : why;
 }
 
 bool has_stopped_halfway(const JobEntry& entry) {
@@ -33,7 +31,9 @@ bool has_stopped_halfway(const JobEntry& entry) {
 
 }  // namespace
 
-Problems find_stuck_jobs(const JobIndex& index, std::int64_t now_ms) {
+Problems find_stuck_jobs(const JobIndex& index,
+                         std::chrono::steady_clock::time_point now,
+                         std::int64_t now_ms) {
     Problems all;
     std::set<std::pair<std::string_view, std::string_view>> newer;  // kinds and names
     for (const auto& [number, entry] : boost::adaptors::reverse(index.jobs())) {
@@ -49,7 +49,7 @@ Problems find_stuck_jobs(const JobIndex& index, std::int64_t now_ms) {
                            .next = "roster jobs show " + id});
         };
         const std::chrono::milliseconds age(now_ms - entry.job->changed_ms);
-        if (const auto why = entry.is_running() ? find_standstill(entry, now_ms) : ""; !why.empty())
+        if (const auto why = entry.is_running() ? find_standstill(entry, now) : ""; !why.empty())
             add("job_stuck", Severity::problem, "is stuck: " + why);
         else if (is_newest && age < halfway_shown && has_stopped_halfway(entry))
             add("job_stopped", Severity::notice, "has not reached all its hosts: " + job.why);

@@ -18,6 +18,8 @@ inline constexpr std::chrono::hours halfway_shown{1};
 
 // A running job for which no host works is a problem. A job that has failed before it reached all
 // its hosts is a notice, until it is ordered again. `now_ms`: by the core's clock.
-Problems find_stuck_jobs(const JobIndex& index, std::int64_t now_ms);
+Problems find_stuck_jobs(const JobIndex& index,
+                         std::chrono::steady_clock::time_point now,
+                         std::int64_t now_ms);
 
 }  // namespace agent::jobs
