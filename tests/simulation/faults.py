@@ -17,6 +17,7 @@ from simulator import Result
 from steps import Impossible, Turn, step
 from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
 
+DAY = 86400
 CLONE_TIME = 6  # seconds until all hosts report a clone
 RELOAD_TIME = 2.5  # An agent may take a shorter failure for a reload, or miss it between two checks.
 
@@ -413,7 +414,25 @@ async def step_clock(turn: Turn, stepping: Host | Site, seconds: int) -> None:
 @step()
 async def clock_steps(turn: Turn) -> None:
     stepping = turn.choose(members(turn)) if len(turn.site.hosts) > 1 and turn.chance.random() < 0.7 else turn.site
-    await step_clock(turn, stepping, turn.choose((-3600, -90, -5, 5, 90, 3600)))
+    await step_clock(turn, stepping, turn.choose((-DAY, -3600, -90, -5, 5, 90, 3600, DAY)))
+
+
+async def boot_with_step(turn: Turn, stepping: Host | Site, host: Host, seconds: int) -> None:
+    """The clock steps while the host is off."""
+    with host_fault(turn.world, [host]):
+        turn.tell(f"{host.name} reboots")
+        host.power_off()
+        is_stepping = turn.world.simulator.spawn(step_clock(turn, stepping, seconds))
+        await asyncio.sleep(2)
+        host.power_on()
+    await is_stepping
+
+
+@step()
+async def boot_with_wrong_clock(turn: Turn) -> None:
+    with turn.take(members(turn)) as host:
+        stepping = host if len(turn.site.hosts) > 1 and turn.chance.random() < 0.7 else turn.site
+        await boot_with_step(turn, stepping, host, turn.choose((-DAY, DAY)))
 
 
 @step()

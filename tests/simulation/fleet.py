@@ -1,6 +1,7 @@
 """Sets up the sites of a plan as an operator would, and plays the programs that their agents start."""
 
 import asyncio
+import base64
 import json
 import shutil
 from collections.abc import Awaitable, Callable
@@ -23,6 +24,7 @@ UPSTREAMS = ("upstreams\n{{#services}}{{#instances}}{{^draining}}{{name}} {{addr
 RECOVERY = 30  # seconds for which a job waits for the services of a host
 CHECK_TIMEOUT = 10  # the default of an HTTP check
 NOT_FOUND = 4
+UPDATE_SECRET = b"signs the updates of the leases."
 DONE = Result(0, "", "")
 Run = Callable[..., Awaitable[Result]]  # runs a command on a host
 
@@ -47,6 +49,9 @@ def write_settings(host: Host) -> None:
     if not world.has("invited"):
         role = f'secret_file = "{folder}/secret"' if host in site.servers else f'token_file = "{folder}/token"'
         text += f"cluster = {{ servers = {json.dumps([server.address for server in site.servers])}, {role} }}\n"
+    if host in site.servers:
+        text += (f'dns.key = [{{ name = "lease", secret = "{base64.b64encode(UPDATE_SECRET).decode()}" }}]\n'
+                 'dns.update = [{ key = "lease", names = ["*.leased"] }]\n')
     if world.has("alerts"):
         text += f'alerts = {{ command = ["{PROGRAM}", "alert"], after = "{settings.alerts_after}s" }}\n'
     if world.has("asked") and host not in site.servers and not any(host in source.followers for source in site.sources):

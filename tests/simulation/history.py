@@ -8,7 +8,8 @@ import tempfile
 from typing import NamedTuple
 
 import commands
-import faults  # noqa: F401  (It adds its kinds of steps, and so does `sites`.)
+import durations  # noqa: F401  (It adds its kinds of steps, and so do `faults` and `sites`.)
+import faults  # noqa: F401
 import fleet
 import sites  # noqa: F401
 import truth

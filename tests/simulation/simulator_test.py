@@ -16,6 +16,7 @@ from unittest import mock
 
 import cases
 import commands
+import durations
 import faults
 import fleet
 import goals
@@ -599,6 +600,60 @@ class Mended(unittest.TestCase):
 
     def test_no_host_is_wrong_when_all_clocks_step(self):
         self.assert_told(self.assert_script_holds(lambda turn: faults.step_clock(turn, turn.site, 3600), 40), "clock", times=1)
+
+    def assert_durations_hold(self, event, seconds, delay, growth_max, sites=((3, 3),)):
+        async def script(turn):
+            turn.site = turn.world.sites[0]
+            lengths.update(await durations.measure_all(turn, event, seconds, delay))
+
+        lengths = {}
+        with self.subTest(event, seconds=seconds, delay=delay), mock.patch.dict(KINDS, script=script):
+            self.assert_holds(make(("script", 1, 80, 0), sites=sites))
+            self.assertLessEqual({"lease", "drain"}, set(lengths))
+            for what, length in lengths.items():
+                self.assertLess(length, (durations.PERMIT if what == "permit" else durations.LASTS) + growth_max, what)
+
+    def test_leases_drains_and_permits_keep_their_length_when_all_clocks_step(self):
+        for seconds in (faults.DAY, -faults.DAY):
+            self.assert_durations_hold("all clocks step", seconds, 3, growth_max=1, sites=((3, 1), (1, 1)))
+
+    def test_leases_and_drains_keep_their_length_when_the_master_boots_with_a_wrong_clock(self):
+        self.assert_durations_hold("the master boots with a wrong clock", faults.DAY, 25, growth_max=15)
+        self.assert_durations_hold("the master boots while all clocks step", -faults.DAY, 25, growth_max=15)
+
+    def test_a_server_that_has_booted_a_day_off_grants_leases_and_drains_of_the_right_length(self):
+        for seconds in (faults.DAY, -faults.DAY):
+            self.assert_durations_hold("the master boots with a wrong clock", seconds, -18, growth_max=1)
+
+    def test_a_drain_waits_for_dns_caches_on_a_server_that_has_booted_an_hour_ahead(self):
+        async def script(turn):
+            server, web = turn.site.servers[0], find_instances(turn, "web")[1]
+            booting = turn.world.simulator.spawn(faults.boot_with_step(turn, server, server, 3600))
+            await asyncio.sleep(20)
+            begun = turn.world.now
+            web.change(is_drained=None)
+            result = await server.roster("drain", web.id, "--force")
+            turn.world.compare("the exit code, and whether it has waited", (result.code, 3 < turn.world.now - begun < 6), (0, True))
+            await booting
+
+        with mock.patch.dict(KINDS, script=script):
+            plan = make(("script", 1, 40, 0), sites=((3, 3),))
+            self.assert_holds(plan._replace(settings=plan.settings._replace(ttl=3)))
+
+    def test_the_remaining_time_of_a_drain_is_right_after_all_clocks_have_stepped(self):
+        async def script(turn):
+            web = find_instances(turn, "web")[0]
+            web.change(is_drained=None)
+            await web.host.roster("drain", web.id, "--force", "--until", "30m")
+            stepping = turn.world.simulator.spawn(faults.step_clock(turn, turn.site, seconds))
+            await asyncio.sleep(20)
+            for command in (["status"], ["services", "web"]):
+                turn.world.compare(f"whether {command[0]} says 29m", "ends in 29m" in (await web.host.roster(*command)).out, True)
+            await stepping
+
+        for seconds in (faults.DAY, -faults.DAY):
+            with self.subTest(seconds=seconds):
+                self.assert_script_holds(script, 30)
 
     def test_the_drain_of_a_site_keeps_its_length_when_the_clocks_step(self):
         async def script(turn):

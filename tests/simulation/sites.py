@@ -174,8 +174,9 @@ async def drain_site_for_a_time(turn: Turn) -> None:
     with world.fault("site", {"ledger"}):
         await order(turn, console(turn), "drain", "--site", "--force", "--until", f"{lasts}s", "--wait", "0s")
         await asyncio.sleep(lasts + 10)
-    for host in (other.hosts[0] for other in site.links):
-        known = truth.is_settled(host) and not any(each.restored or each.clock_error for each in world.sites) and await host.read("/v1/roster/sites")
+    has_had_master = truth.find_recovery(*site.servers) < turn.begun
+    for host in (other.hosts[0] for other in site.links if has_had_master):
+        known = truth.is_settled(host) and not any(each.restored for each in world.sites) and await host.read("/v1/roster/sites")
         for each in known["Sites"] if known else []:
             world.compare(f"the drain of {site.name} on {host.name}", each["Name"] == site.name and each["DrainsItself"], False)
     await fleet.persist(lambda: order(turn, fleet.find_console(site), "undrain", "--site"))
