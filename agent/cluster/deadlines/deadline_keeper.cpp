@@ -42,8 +42,8 @@ void DeadlineKeeper::stop() {
 
 void DeadlineKeeper::begin() {
     own_.reset();
+    swept_to_.emplace();
     loop_.start();
-    review_all();
 }
 
 void DeadlineKeeper::end() {
@@ -72,9 +72,10 @@ void DeadlineKeeper::review_by(const std::string& path, host::BootTime latest) {
     if (loop_.is_started()) due_.set(path, std::min(due_.find(path).value_or(latest), latest));
 }
 
-void DeadlineKeeper::review_all() {
-    const auto now = boot_time_();
-    for (const auto& [path, ignored] : reviews_) review_by(path, now);
+std::optional<std::string> DeadlineKeeper::take_next(host::BootTime now) {
+    if (auto path = due_.first_due(now); path || !swept_to_) return path;
+    const auto next = reviews_.upper_bound(*swept_to_);
+    return swept_to_ = next == reviews_.end() ? std::nullopt : std::optional(next->first);
 }
 
 // A new master also counts the time that its predecessor may have counted without storing it.
@@ -106,11 +107,11 @@ coord::Task<void> DeadlineKeeper::review(std::string path, coord::Loop::Run run)
     const auto review_znode = reviews_.at(path);  // It may be replaced meanwhile.
     const bool is_done = co_await review_znode(path, is_over);
     if (run.has_ended() || is_done || !reviews_.contains(path)) co_return;
-    review_by(path, boot_time_() + deadline_pause);
+    due_.set(path, boot_time_() + deadline_pause);
 }
 
 coord::Task<void> DeadlineKeeper::step(coord::Loop::Run run) {
-    if (due_.size() == 0) co_return;
+    if (reviews_.empty() || (due_.size() == 0 && !swept_to_)) co_return;
     if (!own_ || boot_time_() - own_->taken_at >= stored_every) co_await keep_time(run);
     if (run.has_ended()) co_return;
     if (!own_ || clock_ms_() == 0) co_return loop_.wake_after(changes_gathered_for);
@@ -119,10 +120,11 @@ coord::Task<void> DeadlineKeeper::step(coord::Loop::Run run) {
     const auto boot_ms = clock_ms_() - now.time_since_epoch().count();
     if (std::abs(boot_ms - boot_ms_) >= until_error_max.count()) {
         boot_ms_ = boot_ms;
-        review_all();
+        swept_to_.emplace();
     }
-    const auto path = due_.first_due(now);
-    loop_.wake_after(std::min(due_.next().value_or(now) - now, deadline_pause));
+    const auto path = take_next(now);
+    const auto next = path ? now : due_.next().value_or(now);
+    loop_.wake_after(std::min(next - now, deadline_pause));
     if (path) co_await review(*path, run);
 }
 

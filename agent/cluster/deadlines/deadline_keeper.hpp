@@ -62,7 +62,7 @@ private:
 
     void take_stored(const coord::CachedZnode& znode);
     void review_by(const std::string& path, host::BootTime latest);
-    void review_all();
+    std::optional<std::string> take_next(host::BootTime now);
     coord::Task<void> keep_time(coord::Loop::Run run);
     coord::Task<void> review(std::string path, coord::Loop::Run run);
     coord::Task<void> step(coord::Loop::Run run);
@@ -72,9 +72,12 @@ private:
     const std::function<std::int64_t()> clock_ms_;
     std::map<std::string, Review> reviews_;  // by path; the parts that watch have the limits
     coord::Deadlines<host::BootTime> due_;   // by path: its next review
-    Reading stored_ = {};                    // by any master, as this agent has seen it
-    std::optional<Reading> own_;             // the last one that this master has stored
-    std::int64_t boot_ms_ = 0;  // when this host booted, by the core's time as of review_all()
+    // A new master, and a step of the core's time, review all paths, while none is due. This is the last
+    // path of that sweep; nothing: there is no sweep.
+    std::optional<std::string> swept_to_;
+    Reading stored_ = {};         // by any master, as this agent has seen it
+    std::optional<Reading> own_;  // the last one that this master has stored
+    std::int64_t boot_ms_ = 0;    // when this host booted, by the core's time as of the last sweep
     coord::TreeCache cache_;
     coord::Loop loop_{client_.io(), "deadlines", {}, [this](const auto& run) { return step(run); }};
 };

@@ -67,6 +67,7 @@ struct Place {
         return is_any({"acl",
                        "authority",
                        "asks",
+                       "deadlines",
                        "findings",
                        "hosts",
                        "orders",

@@ -19,15 +19,6 @@ using coord::Result;
 
 constexpr std::chrono::milliseconds view_patience{1000};
 
-// Nobody is shown the end of a lease, so a small error in its time of day is not worth a write.
-bool is_lease_over(const deadlines::Judge& is_over, std::int64_t& expires_ms, Deadline& deadline) {
-    constexpr std::int64_t error_ms_max = 60'000;
-    auto until_ms = expires_ms;
-    const bool has_expired = is_over(until_ms, deadline);
-    if (std::abs(until_ms - expires_ms) > error_ms_max) expires_ms = until_ms;
-    return has_expired;
-}
-
 std::string encode_leased(const Timed<InstanceRecord>& record) {
     return with_deadline(encode(record), record.deadline);
 }
@@ -134,8 +125,7 @@ bool expire_name(std::optional<std::string>& content, const deadlines::Judge& is
     const auto stored = decode_dynamic_name(*content).value.value_or(DynamicName());
     DynamicName kept;
     for (auto record : stored.records)
-        if (!is_lease_over(is_over, record.expires_ms, record.deadline))
-            kept.records.push_back(std::move(record));
+        if (!is_over(record.expires_ms, record.deadline)) kept.records.push_back(std::move(record));
     if (kept != stored) content = kept.records.empty() ? std::nullopt : std::optional(encode(kept));
     return kept.records.size() < stored.records.size();
 }
@@ -144,7 +134,7 @@ bool expire_instance(std::optional<std::string>& content, const deadlines::Judge
     const Timed<InstanceRecord> stored(decode_instance(*content).value.value_or(InstanceRecord()),
                                        decode_deadline(*content));
     auto record = stored;
-    if (record.dns && is_lease_over(is_over, record.dns->expires_ms, record.deadline))
+    if (record.dns && is_over(record.dns->expires_ms, record.deadline))
         content.reset();
     else if (record != stored)
         content = encode_leased(record);
@@ -208,8 +198,6 @@ expire_dynamic(coord::Client& client, std::string path, deadlines::Judge is_over
         if (is_done && !content && stat.num_children > 0) content.emplace();
     };
     const auto failed = co_await coord::update_znode(client, path, edit);
-    // Another attempt would fail as well.
-    if (failed == Errc::no_auth || failed == Errc::not_empty) co_return false;
     if (failed) co_return Result<bool>(boost::system::in_place_error, failed);
     if (is_done && expire == expire_instance)
         co_await coord::remove_if_unused(client, std::string(coord::parent_path(path)));

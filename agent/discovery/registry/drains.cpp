@@ -161,7 +161,7 @@ struct Drains::State : std::enable_shared_from_this<State> {
 
 void Drains::State::take(const coord::Change<DrainsZnode>& change) {
     const auto& znode = change.either();
-    watch_ends(znode.list);
+    if (znode.is_list) watch_ends(znode.list);  // The newest changes move there soon.
     if (znode.list != path) return;
     if (change.after) written_at = znode.written_at;
     auto text = change.after ? znode.text : "";
@@ -261,11 +261,8 @@ coord::Task<void> Drains::State::amend(coord::Loop::Run run) {
 
 void Drains::State::watch_ends(const std::string& list) {
     if (deadlines == nullptr) return;
-    const auto has_end = [this](std::string_view znode) {
-        const auto found = znodes.find(znode.substr(drained_root.size() + 1));
-        return found && found->has_end;
-    };
-    if (has_end(list) || has_end(recent_path(list)))
+    const auto found = znodes.find(std::string_view(list).substr(drained_root.size() + 1));
+    if (found && found->has_end)
         deadlines->watch(list, std::bind_front(&State::expire, this));
     else
         deadlines->forget(list);

@@ -80,6 +80,8 @@ const sites::SiteRecord& SiteWatch::decide(TimePoint now, std::int64_t now_ms) {
             return one.at_ms > now_ms + choice_ahead_max_ms;
         });
     auto& until_ms = record_.draining_until_ms;
+    if (!drain_end_ && until_ms != 0)
+        drain_end_ = now + std::chrono::milliseconds(until_ms - now_ms);
     if (drain_end_) {
         const auto told_ms =
             now_ms +

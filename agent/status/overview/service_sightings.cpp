@@ -1,5 +1,6 @@
 #include "agent/status/overview/service_sightings.hpp"
 
+#include "agent/base/model/deadline.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
 
 #include <utility>
@@ -126,7 +127,8 @@ std::string ServiceSightings::find_loss(const catalog::InstanceView& gone,
                                         std::int64_t now_ms) const {
     const auto& record = gone.record;
     if (const auto dns = record.dns()) {
-        const bool has_expired = dns->expires_ms != 0 && dns->expires_ms <= now_ms + 1000;
+        const auto latest_ms = now_ms + until_error_max.count() + 1000;
+        const bool has_expired = dns->expires_ms != 0 && dns->expires_ms <= latest_ms;
         return has_expired ? "its lease in DNS was not renewed" : "";
     }
     if (record.external()) return {};

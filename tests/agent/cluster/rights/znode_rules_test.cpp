@@ -60,7 +60,6 @@ TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) 
                             "/roster/witnesses/host%201",
                             "/roster/namesakes/1a@host%201",
                             "/roster/clock/host2",
-                            "/roster/deadlines/elapsed",
                             "/services/web/1@host%201",
                             "/services/web/a@b@host%201",
                             "/services/web",
@@ -99,7 +98,8 @@ TEST(ZnodeRules, only_agents_of_servers_write_tokens_and_ask_hosts) {
     auto server = agent_of("host1");
     server.is_server = true;
 
-    for (const auto* path : {"/roster/acl/token-x", "/roster/asks/host1"}) {
+    for (const auto* path :
+         {"/roster/acl/token-x", "/roster/asks/host1", "/roster/deadlines/elapsed"}) {
         EXPECT_EQ(allowed(server, path), "rcwd") << path;
         EXPECT_EQ(allowed(agent_of("host1"), path), "r") << path;
     }
