@@ -109,7 +109,6 @@ coord::Task<Response> take_restart_permit(Api& api, const Request& request) {
 }
 
 Response renew_restart_permit(Api& api, const Request& request) {
-    const auto now_ms = api.options.clock_ms();
     const auto* permit = find_restart_permit(api, request);
     if (permit == nullptr)
         return plain(

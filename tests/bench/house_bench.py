@@ -35,6 +35,7 @@ class Tree:
                      if member.name.endswith((".cpp", ".hpp", ".md")) and (file := archive.extractfile(member))}
         self.code = {path: text for path, text in texts.items() if not path.endswith(".md")}
         self.manual = [text for path, text in texts.items() if path.startswith("docs/") and path not in FOR_CONTRIBUTORS]
+        self.exceptions = texts.get("docs/guarantees.md", "").partition("## Known exceptions")[2].partition("\n## ")[0].count("\n- ")
         self.includes = {path: set(re.findall(r'^#include "([^"]+)"', text, re.M)) for path, text in self.code.items()}
         self.reached = functools.cache(self.find_reached)
 
@@ -65,7 +66,7 @@ class Tree:
             print(f"  sources that include {name}: {sum(header in self.reached(source) for source in sources)}")
         routes = sorted(len(self.reached(path)) for path in sources if path.startswith("http/"))
         print(f"  headers that a source of http/ includes: median {routes[len(routes) // 2]}, at most {routes[-1]}")
-        print(f"  manual: {sum(len(text.split()) for text in self.manual):,} words in {len(self.manual)} pages")
+        print(f"  manual: {sum(len(text.split()) for text in self.manual):,} words in {len(self.manual)} pages, {self.exceptions} known exceptions")
 
 
 def main() -> None:

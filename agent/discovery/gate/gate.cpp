@@ -1,5 +1,6 @@
 #include "agent/discovery/gate/gate.hpp"
 
+#include "agent/base/model/ages.hpp"
 #include "agent/base/model/field_json.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
@@ -281,12 +282,23 @@ struct Gate::State {
             [&expected](const auto& name) { return (*expected)[name]; },
             options.clock_ms(),
             request.settling,
-            list_unreached(catalog.list_nodes()),
+            list_aged_unreached(),
             steady_now()};
         Verdict verdict{Answer::wait,
                         request.find_obstacle ? request.find_obstacle(reading->held) : ""};
         if (verdict.why.empty()) verdict = judge(host, permit, situation);
         co_return Decision{std::move(verdict), std::move(permit), reading->version};
+    }
+
+    // A report's age runs on the steady clock from the first request that has met it.
+    UnreachedByClient list_aged_unreached() {
+        const Now now{steady_now(), options.clock_ms()};
+        auto all = list_unreached(catalog.list_nodes());
+        unreached_ages.forget_unused();
+        for (auto& [client, reports] : all)
+            for (auto& one : reports)
+                one.since_ms = now.day_ms - unreached_ages.note(one.since_ms, now).count();
+        return all;
     }
 
     // ---- taking
@@ -365,6 +377,7 @@ struct Gate::State {
     Waiters waiters;
     std::set<std::string> leaving;  // holders whose permits end when their instances are out
     bool is_stopped = false;
+    Ages unreached_ages;
     coord::MetricSet metrics;
     coord::SkippedZnodes malformed{"agent.gate",
                                    metrics,
