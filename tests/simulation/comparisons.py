@@ -133,7 +133,7 @@ async def compare_answer(host: Host, service: str) -> None:
     expected = {instance.host.address for instance in instances
                 if instance.host.site is host.site and truth.is_expected(instance, host) and host.site.is_drained is False}
     if addresses:
-        expected -= {instance.host.address for instance in instances if truth.may_be_kept_out(instance)}
+        expected -= {instance.host.address for instance in instances if truth.may_be_kept_out(instance) or truth.may_be_withheld(instance)}
     if service == "solo" and host.site.rules.get(service, False) is not False:  # Its rule may prefer another site.
         expected = set()
     allowed = {address for address in addresses if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, host)}

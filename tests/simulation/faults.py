@@ -181,14 +181,15 @@ async def primary_lost(turn: Turn) -> None:
 async def keep_stale(turn: Turn, former: Instance, successor: Instance) -> None:
     """For a while, the former primary tells its check that it has the role. That ends with any other fault, because it may then get the tag."""
     def is_only_fault() -> bool:
-        others = sum(fault.ended > turn.begun - 30 for fault in turn.world.history.faults) - 1
+        others = sum(fault.ended > turn.begun - 30 for fault in turn.world.history.faults) - 2
         return others == 0 and truth.is_expected(successor, former.host) and turn.world.now > turn.begun + 10
 
     ends = turn.world.now + 30
-    while is_only_fault() and turn.world.now < ends:
-        former.is_stale = True
-        await asyncio.sleep(0.1)
-    former.is_stale = False
+    with turn.world.fault("returned", {former.service, former.host.node}):
+        while is_only_fault() and turn.world.now < ends:
+            former.is_stale = True
+            await asyncio.sleep(0.1)
+        former.is_stale = False
 
 
 async def hold_failing_reloads(turn: Turn, host: Host) -> None:

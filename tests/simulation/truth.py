@@ -122,6 +122,12 @@ def is_published(instance: Instance) -> bool:
     return any(has_core(host) and (not source or reaches(host, source.host, source.place.get("port", 0))) for host in publishers(instance))
 
 
+def may_be_withheld(instance: Instance) -> bool:
+    """Whether its site has another primary, which may have replaced it."""
+    return instance.is_primary and any(other.is_primary and other is not instance and other.host.site is instance.host.site
+                                       for other in instance.host.world.instances)
+
+
 def is_expected(instance: Instance, client: Host) -> bool:
     """Whether Roster can know that the instance lives, and should give it to clients on this host."""
     site, world = instance.host.site, client.world

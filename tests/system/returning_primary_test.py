@@ -44,7 +44,7 @@ class ReturningPrimary(unittest.TestCase):
         return [(line["Problem"], line["Host"]) for line in self.core.get("/v1/roster/overview").json()["Wrong"] if line["Problem"].startswith("role_")]
 
     def await_saved(self, name, **fields):
-        wait_until("the role is on disk", lambda: any(fields.items() <= role.items() for role in self.saved_roles(name)))
+        wait_until("the role is on disk", lambda: any(fields.items() <= {"stale": [], "successor": "", **role}.items() for role in self.saved_roles(name)))
 
     def saved_roles(self, name):
         file = self.folder / name / "roles.json"
@@ -122,6 +122,21 @@ class ReturningPrimary(unittest.TestCase):
         self.report("old", "pass")
         self.expect(old=True)
         self.start("new")
+        self.expect_withheld("new")
+
+    def test_a_successor_whose_program_crashes_does_not_take_the_role_from_the_promoted_replica(self):
+        self.fail_over()
+        self.start("old")
+        self.await_saved("new", stale=["old@old"])
+        self.report("old", "fail")
+        wait_until("the problem has ended", lambda: not self.problems())
+        self.await_saved("new", stale=[])
+
+        self.report("new", "fail", "up")
+        self.report("old", "pass")
+        self.await_saved("old", successor="")
+        self.await_saved("new", successor="old@old")
+        self.report("new", "pass", "up")
         self.expect_withheld("new")
 
     def test_it_keeps_the_role_if_nobody_has_taken_it(self):

@@ -198,17 +198,18 @@ Problems RoleKeeper::problems() const {
         const auto local = registrar_.services().get(role.record.id);
         if (!local) continue;
         const auto& service = local->definition.name;
-        all.push_back({.name = "role_withheld",
-                       .text = fmt::format(
-                           "{0} lacks the tag {1} although its check passes, because {2} took "
-                           "that role while it was away: make it a replica, or demote {2} to "
-                           "give the role back",
-                           role.record.id,
-                           role.record.tag,
-                           role.holder),
-                       .about = role.record.id,
-                       .service = service,
-                       .next = "roster services " + shell_argument(service)});
+        all.push_back(
+            {.name = "role_withheld",
+             .text = fmt::format(
+                 "{0} on {1} lacks the tag {2} although its check passes, because {3} has "
+                 "replaced it: make {0} on {1} a replica, or demote {3} to give the role back",
+                 role.record.id,
+                 registrar_.node().name,
+                 role.record.tag,
+                 role.holder),
+             .about = role.record.id,
+             .service = service,
+             .next = "roster services " + shell_argument(service)});
     }
     return all;
 }

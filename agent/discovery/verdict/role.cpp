@@ -67,12 +67,15 @@ void review_replaced(Role& role, const Holders& holders, Role::Time now) {
     if (waits && holders.serving != nullptr)
         role.holder =
             fmt::format("{} on {}", holders.serving->record.id(), holders.serving->record.node());
-    const bool is_replica = own != nullptr && own->is_healthy() && !is_holder && !waits;
-    const bool has_taken_over = is_holder && holders.is_successor_healthy;
-    if (!is_replica && !has_taken_over)
+    const bool claims = is_holder || waits;
+    if (role.is_replica && claims) role.promoted_at = now;
+    role.is_replica = own != nullptr && own->is_healthy() && !claims;
+    const bool is_promoted = role.promoted_at && now - *role.promoted_at < role_settles_in;
+    const bool may_settle = is_promoted || holders.is_successor_healthy;
+    if (is_holder && !role.is_withheld && may_settle)
+        role.settles_at = is_promoted ? now : role.settles_at.value_or(now + role_settles_in);
+    else
         role.settles_at.reset();
-    else if (!role.settles_at)
-        role.settles_at = now + replacement_settles_in;
 }
 
 }  // namespace
@@ -83,23 +86,23 @@ void review(Role& role,
             const std::string& life,
             Role::Time now) {
     auto& record = role.record;
-    if (role.settles_at && now >= *role.settles_at)
-        role = {{record.service, record.id, record.tag}};
     role.is_withheld = false;
     role.holder.clear();
     const auto holders = find_holders(record, instances, node);
     if (holders.other != nullptr && !record.held_in.empty()) {
-        if (record.held_in != life || holders.own == nullptr)
+        if (record.held_in != life || holders.own == nullptr || holders.own->is_failing())
             record.successor = holders.other->record.znode();
         record.held_in.clear();
         record.stale.clear();
     }
+    if (!record.successor.empty()) review_replaced(role, holders, now);
+    if (role.settles_at && now >= *role.settles_at)
+        role = {{record.service, record.id, record.tag}};
     if (holders.other == nullptr && holders.own != nullptr && has_tag(*holders.own, record.tag)) {
         record.held_in = life;
         // A successor that returns waits for a moment as well, and is not stale.
         if (record.successor.empty()) record.stale = holders.stale;
     }
-    if (!record.successor.empty()) review_replaced(role, holders, now);
 }
 
 }  // namespace agent::verdict

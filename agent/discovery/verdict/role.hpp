@@ -18,9 +18,9 @@
 
 namespace agent::verdict {
 
-// A replaced instance counts as any other again when it has been a replica for so long, or the
-// primary beside its healthy successor.
-inline constexpr std::chrono::minutes replacement_settles_in{10};
+// A replaced instance counts as any other again if it gets the tag this soon after it has ceased to be
+// a replica, or if it has had the tag for so long beside its healthy successor.
+inline constexpr std::chrono::minutes role_settles_in{1};
 
 // What the agent keeps on disk about one role of one instance. Others are named by their znodes.
 struct RoleRecord {
@@ -43,6 +43,8 @@ struct Role {
     RoleRecord record;
     bool is_withheld = false;
     std::string holder = {};  // "db on host2", while that keeps the tag from a passing check
+    bool is_replica = false;  // It is healthy, and its check does not give it the tag.
+    std::optional<Time> promoted_at = {};  // when that ended, because its check passed
     std::optional<Time> settles_at = {};
 };
 

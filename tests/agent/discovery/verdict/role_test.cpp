@@ -88,11 +88,11 @@ TEST_F(RoleTest, only_the_first_of_two_replaced_instances_takes_the_role) {
 
 TEST_F(RoleTest, stays_replaced_while_it_waits_or_stands_in) {
     come_back_replaced();
-    now += 2 * replacement_settles_in;
+    now += 2 * role_settles_in;
     EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::failing_primary}}));
-    now += 2 * replacement_settles_in;
+    now += 2 * role_settles_in;
     EXPECT_FALSE(see({{"a", Is::replica}, {"b", Is::primary}}));
-    now += 2 * replacement_settles_in;
+    now += 2 * role_settles_in;
     EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::waiting}}));
     EXPECT_TRUE(see({{"b", Is::primary}, {"c", Is::primary}}));
 }
@@ -111,17 +111,33 @@ TEST_F(RoleTest, is_not_replaced_by_a_stale_primary_that_has_stood_in) {
 TEST_F(RoleTest, counts_as_any_other_primary_a_while_after_its_successor_was_demoted) {
     come_back_replaced();
     EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::replica}}));
-    now += replacement_settles_in;
+    now += role_settles_in;
     see({{"b", Is::primary}, {"c", Is::replica}});
     EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
 }
 
-TEST_F(RoleTest, counts_as_any_other_replica_after_a_while) {
+TEST_F(RoleTest, keeps_the_role_to_which_it_is_promoted_as_a_replica) {
     come_back_replaced();
     EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
-    now += replacement_settles_in;
-    EXPECT_FALSE(see({{"b", Is::replica}, {"c", Is::primary}}));
-    EXPECT_TRUE(role.record.is_blank());
+    EXPECT_TRUE(see({{"b", Is::waiting}, {"c", Is::primary}}));
+    now += role_settles_in / 2;
+    EXPECT_FALSE(see({{"b", Is::waiting}}));
+    EXPECT_FALSE(see({{"b", Is::primary}}));
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
+}
+
+TEST_F(RoleTest, is_not_promoted_by_a_slow_start_beside_its_successor) {
+    come_back_replaced();
+    see({{"b", Is::replica}, {"c", Is::primary}});
+    see({{"b", Is::waiting}, {"c", Is::primary}});
+    now += role_settles_in;
+    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::failing_primary}}));
+    EXPECT_TRUE(see({{"b", Is::primary}, {"c", Is::primary}}));
+}
+
+TEST_F(RoleTest, is_replaced_while_it_fails) {
+    see({{"b", Is::primary}, {"c", Is::replica}});
+    EXPECT_TRUE(see({{"b", Is::failing_primary}, {"c", Is::primary}}));
 }
 
 }  // namespace
