@@ -23,9 +23,10 @@ const void* address_of(const ListItem& item) {
 // For two items with the same address: whether every list has the same text for them.
 bool is_listed_alike(const ListItem& a, const ListItem& b) {
     const auto facts_of = [](const agent::catalog::InstanceView& one) {
-        return std::tuple(one.node.get(), one.state(), one.create_index, one.modify_index);
+        return std::tuple(one.node.get(), one.create_index, one.modify_index);
     };
-    return a.node != nullptr || facts_of(*a.instance) == facts_of(*b.instance);
+    return a.node != nullptr || (facts_of(*a.instance) == facts_of(*b.instance) &&
+                                 a.instance->has_same_reasons(*b.instance));
 }
 
 // A large service has sections of its own; nodes and small services share theirs. Names decide where

@@ -228,6 +228,16 @@ class Table(Hosts):
                 may_peer_stop = self.near.request("PUT", f"/v1/roster/drain/{service}-peer?if_safe").status
                 self.assertEqual({200: "yes", 412: "no"}[may_peer_stop], table[state]["capacity"])
 
+    def test_lists_follow_when_the_floor_keeps_another_instance(self):
+        ports = [self.port(self.register(self.far, "floor", number, IT, Meta={"dns-floor": "50"})) for number in range(2)]
+        for number in range(2):
+            self.far.put(f"/v1/agent/check/fail/service:floor-{number}")
+        wait_until("the floor keeps the first", lambda: self.near.healthy_ports("floor") == ports[:1])
+
+        self.far.put("/v1/roster/drain/floor-0")
+
+        wait_until("the floor keeps the second", lambda: self.near.healthy_ports("floor") == ports[1:])
+
     def test_a_drain_waits_for_an_instance_that_the_floor_keeps(self):
         self.ports = {"floor": self.port(self.register(self.far, "floor", "it", IT, Meta=META["floor"]))}
         self.far.put("/v1/agent/check/fail/service:floor-it")
