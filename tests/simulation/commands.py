@@ -374,7 +374,7 @@ async def restore(turn: Turn) -> None:
         return
     await asyncio.sleep(turn.step.lasts or 60)
     # A backup would take a revocation or a new authority back.
-    younger = [host for host in site.hosts if host not in known + site.servers]
+    younger = [host for host in site.hosts if host not in site.servers and (host not in known or host.joined_again > saved)]
     if site.has_stand_by or any(host.is_taken or not host.is_member for host in site.servers + younger) or any(
             kind in ("revoke", "disk_lost", "new_authority") and time.ended > saved for kind, time in world.steps):
         return

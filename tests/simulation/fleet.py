@@ -141,6 +141,7 @@ async def forget_cluster(host: Host) -> None:
 async def join_again(host: Host) -> None:
     await forget_cluster(host)
     await join(host)
+    host.joined_again = host.world.now
 
 
 async def join(host: Host, run: Run = Host.roster) -> None:

@@ -22,6 +22,8 @@ KNOWN = [
           {LONG_OUTAGE}, {"waits since before the network returned", "state:ended", "way:connection"}),
     Known("A pod that flaps is not reported: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping pod", "event:ill"}),
     Known("Only an instance's own site alerts when it flaps: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping in another site"}),
+    Known("A host that follows what it asks for can lack instances just after resets: see the known exceptions in docs/guarantees.md",
+          {LONG_OUTAGE}, {"asked, just after resets", "event:returned", "no target"}),
 ]
 
 

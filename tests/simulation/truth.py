@@ -310,6 +310,8 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
                                                      if each.host.site is target.host.site and each.source) else set()
     facts |= list_source_facts(concerned)
     facts |= {"unaware of a full core"} if may_overlook_full_core(client) else set()
+    if world.has("asked") and any(kind == "resets" and request.begun - 10 < time.ended <= request.begun for kind, time in world.steps):
+        facts.add("asked, just after resets")
     facts |= {"flapping pod"} if target and target.service == "pod" and is_flapping(target) else set()
     facts |= {"flapping in another site" for instance in concerned if instance.host.site is not site and is_flapping(instance)}
     facts |= {"hurt by a drain"} if is_hurt else set()

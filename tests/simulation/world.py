@@ -62,6 +62,7 @@ class Host:
         self.has_had_core = False  # for certain, since its agent has started
         self.cut_off_since = math.inf  # from the core, perhaps
         self.is_member, self.token = False, ""
+        self.joined_again = -math.inf  # when it last did so, with a new certificate
         self.is_revoked = False  # for certain
         self.is_taken = False  # by a step, so that no other one changes its power or its agent
         self.changed = self.recovered = world.now
