@@ -17,21 +17,6 @@
 #include <system_error>
 #include <tuple>
 
-namespace agent::verdict {
-
-constexpr auto fields_of(const RoleRecord*) {
-    return std::tuple{
-        Field{&RoleRecord::service, {.znode = "service"}},
-        Field{&RoleRecord::id, {.znode = "id"}},
-        Field{&RoleRecord::tag, {.znode = "tag"}},
-        Field{&RoleRecord::held_in, {.znode = "heldIn"}},
-        Field{&RoleRecord::stale, {.znode = "stale"}},
-        Field{&RoleRecord::successor, {.znode = "successor"}},
-    };
-}
-
-}  // namespace agent::verdict
-
 namespace agent::checks {
 namespace {
 

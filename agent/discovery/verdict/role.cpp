@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace agent::verdict {
@@ -59,23 +60,44 @@ Holders find_holders(const RoleRecord& role, const catalog::Instances& all, std:
     return holders;
 }
 
+void note_claim(Role& role, Role::Claim claim, Role::Time now) {
+    using Claim = Role::Claim;
+    const auto before = std::exchange(role.claim, claim);
+    if (before == claim) return;
+    role.settles_at.reset();
+    if (claim == Claim::replica) {
+        const bool is_demoted = before == Claim::primary;
+        role.is_replica_from = is_demoted ? now : now + usual_start_lasts;
+        role.settles_at = now + (is_demoted ? role_settles_in : slow_start_lasts);
+    } else if (claim == Claim::primary && before == Claim::replica && now >= role.is_replica_from) {
+        role.promoted_at = now;
+    }
+}
+
+// A promotion counts if the successor goes at about the same time. Otherwise it was a slow start.
+void settle_as_primary(Role& role, const Holders& holders, Role::Time now) {
+    const bool is_alone = !role.is_withheld && has_tag(*holders.own, role.record.tag);
+    const bool is_promoted = role.promoted_at && now - *role.promoted_at < role_settles_in;
+    if (is_alone && is_promoted)
+        role.settles_at = now;
+    else if (!is_alone || !holders.is_successor_healthy)
+        role.settles_at.reset();
+    else if (!role.settles_at)
+        role.settles_at = now + role_settles_in;
+}
+
 void review_replaced(Role& role, const Holders& holders, Role::Time now) {
     const auto* const own = holders.own;
     const bool is_holder = own != nullptr && has_tag(*own, role.record.tag);
     role.is_withheld = holders.serving != nullptr || (holders.is_other_first && !is_holder);
-    const bool waits = own != nullptr && is_waiting(*own, role.record.tag);
-    if (waits && holders.serving != nullptr)
+    if (own == nullptr || !own->is_healthy()) return note_claim(role, Role::Claim::unknown, now);
+    if (!is_holder && !is_waiting(*own, role.record.tag))
+        return note_claim(role, Role::Claim::replica, now);
+    note_claim(role, Role::Claim::primary, now);
+    settle_as_primary(role, holders, now);
+    if (!is_holder && holders.serving != nullptr)
         role.holder =
             fmt::format("{} on {}", holders.serving->record.id(), holders.serving->record.node());
-    const bool claims = is_holder || waits;
-    if (role.is_replica && claims) role.promoted_at = now;
-    role.is_replica = own != nullptr && own->is_healthy() && !claims;
-    const bool is_promoted = role.promoted_at && now - *role.promoted_at < role_settles_in;
-    const bool may_settle = is_promoted || holders.is_successor_healthy;
-    if (is_holder && !role.is_withheld && may_settle)
-        role.settles_at = is_promoted ? now : role.settles_at.value_or(now + role_settles_in);
-    else
-        role.settles_at.reset();
 }
 
 }  // namespace
@@ -90,7 +112,7 @@ void review(Role& role,
     role.holder.clear();
     const auto holders = find_holders(record, instances, node);
     if (holders.other != nullptr && !record.held_in.empty()) {
-        if (record.held_in != life || holders.own == nullptr || holders.own->is_failing())
+        if (record.held_in != life || holders.own == nullptr || !holders.own->is_healthy())
             record.successor = holders.other->record.znode();
         record.held_in.clear();
         record.stale.clear();

@@ -8,19 +8,25 @@
 //          lacks the tag while another instance serves with it. Of several replaced instances, only the
 //          first takes the role.
 
+#include "agent/base/model/field.hpp"
 #include "agent/discovery/catalog/views.hpp"
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 namespace agent::verdict {
 
-// A replaced instance counts as any other again if it gets the tag this soon after it has ceased to be
-// a replica, or if it has had the tag for so long beside its healthy successor.
+// A replaced instance counts as any other again when its new state has lasted so long: as a replica
+// after a demotion, or as the primary beside its healthy successor.
 inline constexpr std::chrono::minutes role_settles_in{1};
+// A primary that starts may look like a replica. It does so briefly as a rule, and this long at most.
+inline constexpr std::chrono::seconds usual_start_lasts{15};
+inline constexpr std::chrono::minutes slow_start_lasts{10};
 
 // What the agent keeps on disk about one role of one instance. Others are named by their znodes.
 struct RoleRecord {
@@ -37,14 +43,28 @@ struct RoleRecord {
     bool operator==(const RoleRecord&) const = default;
 };
 
+constexpr auto fields_of(const RoleRecord*) {
+    return std::tuple{
+        Field{&RoleRecord::service, {.znode = "service"}},
+        Field{&RoleRecord::id, {.znode = "id"}},
+        Field{&RoleRecord::tag, {.znode = "tag"}},
+        Field{&RoleRecord::held_in, {.znode = "heldIn"}},
+        Field{&RoleRecord::stale, {.znode = "stale"}},
+        Field{&RoleRecord::successor, {.znode = "successor"}},
+    };
+}
+
 struct Role {
     using Time = std::chrono::steady_clock::time_point;
 
     RoleRecord record;
     bool is_withheld = false;
     std::string holder = {};  // "db on host2", while that keeps the tag from a passing check
-    bool is_replica = false;  // It is healthy, and its check does not give it the tag.
-    std::optional<Time> promoted_at = {};  // when that ended, because its check passed
+    // What its checks say. An instance that is not healthy is `unknown`.
+    enum class Claim : std::uint8_t { unknown, replica, primary };
+    Claim claim = Claim::unknown;
+    Time is_replica_from = {};             // for certain
+    std::optional<Time> promoted_at = {};  // when such a replica has claimed the role
     std::optional<Time> settles_at = {};
 };
 

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace agent::verdict {
@@ -126,13 +127,27 @@ TEST_F(RoleTest, keeps_the_role_to_which_it_is_promoted_as_a_replica) {
     EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
 }
 
-TEST_F(RoleTest, is_not_promoted_by_a_slow_start_beside_its_successor) {
+TEST_F(RoleTest, is_not_promoted_by_a_restart_beside_its_successor) {
+    using std::chrono::seconds;
     come_back_replaced();
-    see({{"b", Is::replica}, {"c", Is::primary}});
-    see({{"b", Is::waiting}, {"c", Is::primary}});
+    for (const auto& [start, later] :
+         {std::pair(seconds(1), seconds(0)), {seconds(300), seconds(60)}}) {
+        see({{"b", Is::failing_primary}, {"c", Is::primary}});
+        see({{"b", Is::replica}, {"c", Is::primary}});
+        now += start;
+        see({{"b", Is::waiting}, {"c", Is::primary}});
+        now += later;
+        EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::failing_primary}}));
+        EXPECT_TRUE(see({{"b", Is::primary}, {"c", Is::primary}}));
+    }
+}
+
+TEST_F(RoleTest, counts_as_any_other_replica_a_while_after_its_demotion) {
+    come_back_replaced();
+    EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
     now += role_settles_in;
-    EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::failing_primary}}));
-    EXPECT_TRUE(see({{"b", Is::primary}, {"c", Is::primary}}));
+    EXPECT_FALSE(see({{"b", Is::replica}, {"c", Is::primary}}));
+    EXPECT_TRUE(role.record.is_blank());
 }
 
 TEST_F(RoleTest, is_replaced_while_it_fails) {
