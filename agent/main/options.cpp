@@ -4,7 +4,7 @@
 #include "agent/base/net/interfaces.hpp"
 #include "agent/cli/version.hpp"
 #include "agent/discovery/catalog/catalog_tree.hpp"
-#include "agent/discovery/catalog/meta_settings.hpp"
+#include "agent/discovery/catalog/ttl.hpp"
 #include "coord/base/log.hpp"
 #include "coord/raft/metadata_store.hpp"
 #include "dns/names/grammar.hpp"

@@ -3,7 +3,7 @@
 #include "agent/base/host/core_session.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/cloned_host.hpp"
-#include "agent/discovery/catalog/meta_settings.hpp"
+#include "agent/discovery/catalog/ttl.hpp"
 #include "agent/discovery/checks/flap_watch.hpp"
 #include "agent/discovery/checks/role_keeper.hpp"
 #include "agent/discovery/dns_updates/lease_reaper.hpp"

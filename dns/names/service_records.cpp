@@ -3,8 +3,8 @@
 #include "agent/base/model/tag_check.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/catalog/named_ports.hpp"
+#include "agent/discovery/catalog/ttl.hpp"
 #include "dns/names/tag_sets.hpp"
 
 #include <algorithm>

@@ -1,11 +1,10 @@
 // Tested by: tests/system/warnings_test.py
 #include "agent/discovery/catalog/meta_settings.hpp"
 
-#include "agent/base/config/settings/dns.hpp"
 #include "agent/base/config/spelling.hpp"
 #include "agent/base/model/external_check.hpp"
-#include "agent/discovery/catalog/any_case.hpp"
-#include "agent/discovery/catalog/views.hpp"
+#include "agent/base/model/service.hpp"
+#include "agent/base/net/duration.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <algorithm>
@@ -105,31 +104,6 @@ std::optional<std::uint16_t> parse_addresses(std::string_view text) {
     return parse_number(text, addresses_max);
 }
 
-std::chrono::seconds configured_ttl(const ServiceTtls& configured,
-                                    const std::string& service,
-                                    std::chrono::seconds otherwise) {
-    std::size_t longest = 0;
-    for (const auto& [pattern, ttl] : configured) {
-        if (is_same_name(pattern, service)) return ttl;
-        if (pattern.size() <= longest || !covers(pattern, service)) continue;
-        longest = pattern.size();
-        otherwise = ttl;
-    }
-    return otherwise;
-}
-
-std::chrono::seconds longest_ttl(const config::DnsConfig& config, const ServiceView& service) {
-    auto longest = configured_ttl(config.service_ttl, service.name, config.ttl);
-    for (const auto& instance : service.instances) {
-        if (!instance.has_settings()) continue;
-        const auto meta = instance.record.meta();
-        const auto own = meta.find(std::string(ttl_key));
-        if (own == meta.end()) continue;
-        longest = std::max(longest, parse_ttl(own->second).value_or(longest));
-    }
-    return longest;
-}
-
 std::optional<std::string> parse_alpn(std::string_view text) {
     std::string wire;
     for (;;) {
@@ -158,10 +132,6 @@ std::optional<std::string> parse_scheme(std::string_view text) {
 
 std::string warn_of_service_meta(const std::map<std::string, std::string>& meta) {
     return name_ignored(settings_of_service, meta);
-}
-
-std::string warn_of_service_meta(const InstanceView& instance) {
-    return instance.has_settings() ? warn_of_service_meta(instance.record.meta()) : "";
 }
 
 std::string warn_of_node_meta(const std::map<std::string, std::string>& meta) {

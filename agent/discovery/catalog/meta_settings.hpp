@@ -13,8 +13,6 @@
 //   dns-ttl = "30s"            TTL of answers with this instance; the lowest counts
 //   dns-addresses = "1"        addresses in an answer, drawn by weight; the lowest counts; "0": all
 
-#include "agent/base/config/config_fwd.hpp"
-
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -23,9 +21,6 @@
 #include <string_view>
 
 namespace agent::catalog {
-
-class InstanceView;
-struct ServiceView;
 
 inline constexpr std::string_view alpn_key = "dns-alpn";
 inline constexpr std::string_view scheme_key = "dns-scheme";
@@ -48,15 +43,6 @@ std::optional<std::uint16_t> parse_floor(std::string_view text);
 inline constexpr std::uint16_t addresses_max = 1000;
 std::optional<std::uint16_t> parse_addresses(std::string_view text);
 
-using ServiceTtls = std::map<std::string, std::chrono::seconds>;  // as dns.service_ttl
-
-// Returns the TTL configured for the service: by its name, "prefix*" or "*", else `otherwise`.
-std::chrono::seconds configured_ttl(const ServiceTtls& configured,
-                                    const std::string& service,
-                                    std::chrono::seconds otherwise);
-// How long a resolver may cache an answer of this agent with any instance of the service.
-std::chrono::seconds longest_ttl(const config::DnsConfig& config, const ServiceView& service);
-
 // Converts "h2, h3" to the wire form of RFC 9460 §7.1. Protocol names with a comma are not
 // supported.
 std::optional<std::string> parse_alpn(std::string_view text);
@@ -65,7 +51,6 @@ std::optional<std::string> parse_scheme(std::string_view text);
 
 // Each returns one line for all ignored values; empty: there are none.
 std::string warn_of_service_meta(const std::map<std::string, std::string>& meta);
-std::string warn_of_service_meta(const InstanceView& instance);
 std::string warn_of_node_meta(const std::map<std::string, std::string>& meta);
 
 }  // namespace agent::catalog

@@ -1,3 +1,4 @@
+// Tested by: tests/system/answers_test.py
 #include "agent/discovery/verdict/fallback.hpp"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 // Fed by:  select(); AnsweredEndpoints, with each change of a service.
 // Thread:  any; pure.
 
-#include "agent/discovery/verdict/selection.hpp"
+#include "agent/discovery/verdict/question.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,8 +1,6 @@
 #include "agent/discovery/verdict/selection.hpp"
 
-#include "agent/base/config/settings/dns.hpp"
 #include "agent/base/model/tag_check.hpp"
-#include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/catalog/site_choice.hpp"
 #include "agent/discovery/verdict/fallback.hpp"
@@ -163,19 +161,6 @@ std::string_view format(Rule rule) {
                                                      "other site",
                                                      "site drained"};
     return names.at(static_cast<std::size_t>(rule));
-}
-
-Question dns_question(const config::DnsConfig& config, const std::string& zone) {
-    return {.worst = config.only_passing ? Health::passing : Health::warning,
-            .minds_meta = true,
-            .zone = config.prefer_zone ? zone : "",
-            .zone_healthy_percent_min = config.zone_healthy_percent_min,
-            .where = {Scope::plain}};
-}
-
-bool has_tags(const InstanceView& instance, const Question& question) {
-    return std::ranges::all_of(question.tags,
-                               [&](const auto& tag) { return has_tag(instance, tag); });
 }
 
 bool is_healthy_enough(const InstanceView& instance, const Question& question) {

@@ -8,9 +8,9 @@
 // Holds:   the steps have a fixed order: each instance by itself, the fallback, the sites, the
 //          priorities, and the zone. A drained instance is in no answer.
 
-#include "agent/base/config/config_fwd.hpp"
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/verdict/question.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -43,21 +43,6 @@ constexpr bool is_in(Rule rule) { return rule <= Rule::stand_by; }
 constexpr bool is_first(Rule rule) { return rule <= Rule::held; }  // also in A and AAAA answers
 std::string_view format(Rule rule);                                // "chosen", "other zone", …
 
-struct Question {
-    Health worst = Health::warning;      // the worst accepted health; critical: accepts everything
-    std::vector<std::string> tags = {};  // an instance must have all of them
-    bool minds_meta = false;             // dns-priority and dns-none-healthy count
-    // Instances of this zone come before others of the same priority, as long as enough of them
-    // are healthy. Empty: no zone is preferred.
-    std::string zone = {};
-    unsigned zone_healthy_percent_min = 50;
-    catalog::Where where = {};  // Zones count only while no other site is in the answer.
-    std::vector<std::string> ignored_checks = {};  // by id, as prepared queries name them
-};
-
-// Returns the question for a DNS query of a service's plain name, on an agent in `zone`.
-Question dns_question(const config::DnsConfig& config, const std::string& zone);
-
 struct Choice {
     const catalog::InstanceView* instance = nullptr;
     std::uint16_t priority = 1;        // of SRV; written by select()
@@ -74,7 +59,6 @@ struct Offered {
     catalog::Standing standing = {};
 };
 
-bool has_tags(const catalog::InstanceView& instance, const Question& question);
 // Whether it has the tags, and needs no fallback. Only such instances keep clients in their site.
 bool is_healthy_enough(const catalog::InstanceView& instance, const Question& question);
 // Decides about an instance by itself, as HTTP lists do. Of the fallbacks, only the floor applies.

@@ -22,6 +22,10 @@
 namespace agent::overview {
 namespace {
 
+std::string warn_of_meta(const catalog::InstanceView& instance) {
+    return instance.has_settings() ? catalog::warn_of_service_meta(instance.record.meta()) : "";
+}
+
 Line line_of(const catalog::NodeView& host, const std::string& condition) {
     return host_line(host.record.name, condition, host.modified_ms);
 }
@@ -186,7 +190,7 @@ void Picture::apply_home(const catalog::Change<catalog::ServiceView>& change) {
     const auto former = narrow(change.before, catalog::Scope::home);
     if (after == former) return;
     for (const auto& [was, is] : catalog::changed_instances(former.get(), after.get()))
-        if (is != nullptr && !catalog::warn_of_service_meta(*is).empty()) misset_.insert(name);
+        if (is != nullptr && !warn_of_meta(*is).empty()) misset_.insert(name);
     auto& service = services_[name];
     auto& spellings = service.spellings;
     std::erase_if(spellings, [&](const auto& view) { return view->name == name; });
@@ -537,7 +541,7 @@ void Picture::add_ignored_settings(const Reader& reader, Overview& to) {
     for (const auto& name : std::exchange(misset_, {})) {
         const auto& service = services_.at(name);
         for (const auto& instance : service.view->instances) {
-            auto why = catalog::warn_of_service_meta(instance);
+            auto why = warn_of_meta(instance);
             if (why.empty()) continue;
             misset_.insert(name);
             if (!sees(reader.sees_service, name)) break;

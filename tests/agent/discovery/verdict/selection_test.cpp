@@ -2,8 +2,6 @@
 
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/settings/dns.hpp"
-#include "agent/discovery/catalog/meta_settings.hpp"
-#include "agent/discovery/verdict/explanation.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -15,8 +13,6 @@ namespace agent::verdict {
 namespace {
 
 using catalog::Hold;
-using catalog::Reason;
-using catalog::ServiceTtls;
 using support::Instance;
 
 const auto selection_host = support::make_node("host1", "10.0.0.1");
@@ -90,15 +86,6 @@ TEST(Select, ignores_the_case_of_tags) {
               Rules{"chosen"});
 }
 
-TEST(ConfiguredTtl, ignores_the_case_of_names) {
-    using std::chrono::seconds;
-    const ServiceTtls ttls{{"*", seconds(1)}, {"API-*", seconds(2)}, {"api-x", seconds(3)}};
-
-    EXPECT_EQ(catalog::configured_ttl(ttls, "web", {}), seconds(1));
-    EXPECT_EQ(catalog::configured_ttl(ttls, "api-y", {}), seconds(2));
-    EXPECT_EQ(catalog::configured_ttl(ttls, "Api-X", {}), seconds(3));
-}
-
 TEST(Select, minds_priorities_and_zones_only_if_it_is_asked_to) {
     const std::vector<Instance> all{
         {.node = selection_host, .zone = "b"},
@@ -118,40 +105,6 @@ TEST(Select, never_opens_to_what_is_draining) {
         {.node = selection_host, .health = Health::critical, .draining = true}};
 
     EXPECT_EQ(rules(all, {.minds_meta = true}), (Rules{"chosen", "draining"}));
-}
-
-TEST(Explain, names_the_check_or_the_reason) {
-    auto service = *support::make_service(
-        "web", {{.node = selection_host, .health = Health::critical}, {.node = selection_host}});
-    Check check;
-    check.definition.id = "tcp";
-    check.definition.service_id = "web-1";
-    check.status = {Health::critical, "connection refused\nat last"};
-    support::change_record(support::edit(service)->at(0),
-                           [&](auto& record) { record.checks = {check}; });
-    support::change_record(support::edit(service)->at(1),
-                           [](auto& record) { record.drain = Drain{"kernel"}; });
-    support::edit(service)->at(1).set(Reason::draining);
-
-    const auto choices = select(service, {});
-
-    EXPECT_EQ(explain(choices[0]), "check tcp: connection refused");
-    EXPECT_EQ(explain(choices[1]), "kernel");
-}
-
-TEST(LongestTtl, is_that_of_any_answer_that_may_still_be_cached) {
-    using std::chrono::seconds;
-    config::DnsConfig config;
-    config.ttl = seconds(2);
-    config.service_ttl = {{"we*", seconds(5)}};
-    const auto with_ttl = [](const std::string& name, const std::string& ttl) {
-        return *support::make_service(
-            name, {{.node = selection_host}, {.node = selection_host, .meta = {{"dns-ttl", ttl}}}});
-    };
-
-    EXPECT_EQ(longest_ttl(config, with_ttl("db", "soon")), seconds(2));
-    EXPECT_EQ(longest_ttl(config, with_ttl("web", "1s")), seconds(5));
-    EXPECT_EQ(longest_ttl(config, with_ttl("web", "1m")), seconds(60));
 }
 
 TEST(DnsQuestion, is_what_the_configuration_says) {
