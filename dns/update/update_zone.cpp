@@ -53,6 +53,15 @@ bool outlasts(const ZoneRecord& a, const ZoneRecord& b) {
     return a.expires_ms > b.expires_ms;
 }
 
+// The merged record lasts as long as the longer of two leases.
+void replace_own(ZoneRecord& same, ZoneRecord record) {
+    if (same.source == Source::own && outlasts(same, record)) {
+        record.expires_ms = same.expires_ms;
+        record.deadline = same.deadline;
+    }
+    same = std::move(record);
+}
+
 }  // namespace
 
 std::string canonical_rdata(std::uint16_t type, std::string rdata) {
@@ -130,12 +139,7 @@ ZoneRecords UpdateZone::to_records(const std::vector<agent::dns_updates::HeldIns
             if (is_new) {
                 all.push_back(std::move(record));
             } else if (record.source == Source::own) {
-                auto& same = all[found->second];
-                if (same.source == Source::own && outlasts(same, record)) {
-                    record.expires_ms = same.expires_ms;
-                    record.deadline = same.deadline;
-                }
-                same = std::move(record);
+                replace_own(all[found->second], std::move(record));
             }
         }
     }

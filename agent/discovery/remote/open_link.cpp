@@ -1,6 +1,7 @@
 // Tested by: tests/system/sites_test.py
 #include "agent/discovery/remote/open_link.hpp"
 
+#include "agent/base/model/field_json.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/discovery/catalog/remote_tree.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"

@@ -219,7 +219,7 @@ void Picture::apply(const catalog::Publication& publication) {
     pass_time();
     const bool was_connected =
         std::exchange(is_connected_, publication.connected && publication.synced);
-    if (is_connected_ && !was_connected) connected_at_ = now_.steady;
+    if (is_connected_ != was_connected) connected_at_ = now_.steady;
     sites_.apply(publication, now_);
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;

@@ -37,7 +37,8 @@ protected:
     // Returns whether the record has ended.
     bool review(DeadlineMaster& master) {
         const auto before = reviews;
-        master.keeper.watch("/record", [this](auto, auto is_over) { return judge(is_over); });
+        master.keeper.watch("/record",
+                            [this](const auto&, const auto& is_over) { return judge(is_over); });
         EXPECT_TRUE(run_until(io, [&] { return reviews > before; }));
         return has_ended;
     }

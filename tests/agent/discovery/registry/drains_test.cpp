@@ -25,14 +25,14 @@ TimedDrain lasting(std::int64_t ms) {
 class DrainsTest : public testing::TestWithParam<std::int64_t> {
 protected:
     DrainsTest() {
-        master_.booted_ms += GetParam();
-        master_.keeper.begin();
+        master.booted_ms += GetParam();
+        master.keeper.begin();
         client_.start();
         drains_.start();
         EXPECT_TRUE(run_until(io_, [this] { return told_.size() == 1; }));
     }
     ~DrainsTest() override {
-        master_.keeper.stop();
+        master.keeper.stop();
         drains_.stop();
         client_.abandon();
     }
@@ -64,15 +64,15 @@ protected:
         return decode_drained(content(drained_path(node))).value.value();
     }
 
-    coord::RunningCore core_{quick_core()};
+    coord::RunningCore running_core{quick_core()};
     boost::asio::io_context io_;
-    coord::Client client_{io_, options_of(core_)};
+    coord::Client client_{io_, options_of(running_core)};
     std::vector<Drained> told_;
-    DeadlineMaster master_{client_};
+    DeadlineMaster master{client_};
     Drains drains_{client_,
                    "host1",
-                   &master_.keeper,
-                   [this] { return master_.boot_time(); },
+                   &master.keeper,
+                   [this] { return master.boot_time(); },
                    [this](const auto& drained, const auto*) { told_.push_back(drained); }};
 };
 
@@ -104,21 +104,21 @@ TEST_P(DrainsTest, end_by_themselves) {
 }
 
 TEST_P(DrainsTest, of_an_earlier_release_end_at_their_time_of_day) {
-    ASSERT_FALSE(set("web", Drain{.reason = "", .until_ms = master_.now_ms() + day_ms / 24}));
-    ASSERT_FALSE(set("db", Drain{.reason = "", .until_ms = master_.now_ms() + 50}));
+    ASSERT_FALSE(set("web", Drain{.reason = "", .until_ms = master.now_ms() + day_ms / 24}));
+    ASSERT_FALSE(set("db", Drain{.reason = "", .until_ms = master.now_ms() + 50}));
 
     EXPECT_TRUE(run_until(io_, [this] { return !told_.back().find("db"); }));
     EXPECT_TRUE(told_.back().find("web"));
 }
 
 TEST_P(DrainsTest, end_only_while_there_is_a_master) {
-    master_.keeper.end();
+    master.keeper.end();
     ASSERT_FALSE(set("db", lasting(1)));
-    master_.skipped += std::chrono::hours(1);
+    master.skipped += std::chrono::hours(1);
     ASSERT_FALSE(set("web", lasting(day_ms / 48)));
     EXPECT_TRUE(list("host1").find("db"));
 
-    master_.keeper.begin();
+    master.keeper.begin();
 
     EXPECT_TRUE(run_until(io_, [this] { return !told_.back().find("db"); }));
     EXPECT_TRUE(told_.back().find("web"));
@@ -209,7 +209,7 @@ TEST_P(DrainsTest, are_changed_by_other_agents_while_the_newest_are_beside_the_l
         client_,
         "host2",
         nullptr,
-        [this] { return master_.boot_time(); },
+        [this] { return master.boot_time(); },
         [](const auto&, const auto*) {});
     elsewhere.start();
     make_long("host1");
@@ -235,7 +235,7 @@ TEST_P(DrainsTest, are_all_in_the_list_when_the_agent_has_stopped) {
 }
 
 TEST_P(DrainsTest, are_refused_without_the_core) {
-    core_.stop();
+    running_core.stop();
     ASSERT_TRUE(
         run_until(io_, [this] { return client_.state() != coord::SessionState::connected; }));
 

@@ -69,7 +69,7 @@ class EarlierReleaseTest : public testing::Test {
 protected:
     // The lines that an agent finds when it starts.
     std::optional<DrainChange> start(const Lines& lines) {
-        release_.emplace(io_, host::linux_threads(), directory_.path(), [this] { return boot_; });
+        release_.emplace(io_, host::linux_threads(), directory_.path(), [this] { return boot; });
         return release_->take_over(lines);
     }
     static Drained apply(const std::optional<DrainChange>& change, Drained to) {
@@ -84,7 +84,7 @@ protected:
     coord::TemporaryDirectory directory_;
     fs::file_time_type now_ = fs::last_write_time(directory_.path());
     boost::asio::io_context io_;
-    host::BootStamp boot_{"first"};
+    host::BootStamp boot{"first"};
     std::optional<EarlierRelease> release_;
 };
 
@@ -110,9 +110,9 @@ TEST_F(EarlierReleaseTest, a_drain_without_the_core_runs_on_during_a_restart_but
     change.set("", TimedDrain({.reason = "", .until_ms = 9}, {60'000}));
     release_->keep(change);
 
-    boot_.time += std::chrono::seconds(20);
+    boot.time += std::chrono::seconds(20);
     EXPECT_EQ(left_ms(), 40'000);
-    boot_.boot_id = "second";
+    boot.boot_id = "second";
     EXPECT_EQ(left_ms(), 60'000);
 }
 
