@@ -44,7 +44,7 @@ class ReturningPrimary(unittest.TestCase):
         return [(line["Problem"], line["Host"]) for line in self.core.get("/v1/roster/overview").json()["Wrong"] if line["Problem"].startswith("role_")]
 
     def await_saved(self, name, **fields):
-        wait_until("the role is on disk", lambda: any(fields.items() <= {"stale": [], "successor": "", **role}.items() for role in self.saved_roles(name)))
+        wait_until("the role is on disk", lambda: any(fields.items() <= {"stale": [], **role}.items() for role in self.saved_roles(name)))
 
     def saved_roles(self, name):
         file = self.folder / name / "roles.json"
@@ -134,7 +134,7 @@ class ReturningPrimary(unittest.TestCase):
 
         self.report("new", "fail", "up")
         self.report("old", "pass")
-        self.await_saved("old", successor="")
+        wait_until("it no longer counts as replaced", lambda: not any(role.get("successor") for role in self.saved_roles("old")), 30)
         self.await_saved("new", successor="old@old")
         self.report("new", "pass", "up")
         self.expect_withheld("new")

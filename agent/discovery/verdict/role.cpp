@@ -122,8 +122,8 @@ void review(Role& role,
         role = {{record.service, record.id, record.tag}};
     if (holders.other == nullptr && holders.own != nullptr && has_tag(*holders.own, record.tag)) {
         record.held_in = life;
-        // A successor that returns waits for a moment as well, and is not stale.
-        if (record.successor.empty()) record.stale = holders.stale;
+        // A successor waits for a moment as well, when it returns or is promoted, and is not stale.
+        if (record.successor.empty() && holders.own->is_healthy()) record.stale = holders.stale;
     }
 }
 

@@ -152,6 +152,7 @@ TEST_F(RoleTest, counts_as_any_other_replica_a_while_after_its_demotion) {
 
 TEST_F(RoleTest, is_replaced_while_it_fails) {
     see({{"b", Is::primary}, {"c", Is::replica}});
+    see({{"b", Is::failing_primary}, {"c", Is::waiting}});
     EXPECT_TRUE(see({{"b", Is::failing_primary}, {"c", Is::primary}}));
 }
 
