@@ -66,6 +66,7 @@ protected:
 
     coord::RunningCore running_core{quick_core()};
     boost::asio::io_context io_;
+    // NOLINTNEXTLINE(readability-identifier-naming): it is named like the older members
     coord::Client client_{io_, options_of(running_core)};
     std::vector<Drained> told_;
     DeadlineMaster master{client_};
