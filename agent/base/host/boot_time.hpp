@@ -1,5 +1,5 @@
 #pragma once
-// Moments on the clock that counts from this host's boot. Nobody can set that clock, so it measures
+// Moments on the clock that counts from this host's boot. That clock cannot be set, so it measures
 // every duration of one host.
 //
 // Fed by:  Clocks.

@@ -19,7 +19,7 @@
 
 namespace agent {
 
-// A reading of the counter that the master advances. It is no time of day, and cannot step.
+// A reading of the counter that the master advances. It is not a time of day, and cannot step.
 struct ClusterTime {
     std::int64_t ms = 0;
 

@@ -33,7 +33,7 @@ enum class Hold : std::uint8_t {
     missing,  // a restored core, or the list of a source, lacks it
 };
 
-// What is known against an instance. Any number of reasons may apply at once.
+// The facts that decide an instance's health. Any number of them may apply at once.
 enum class Reason : std::uint8_t {
     warning,      // a check of the instance or of its node warns
     failed,       // a check of the instance or of its node is critical, and may be wrong
@@ -66,7 +66,7 @@ public:
 
     // It is neither critical nor drained.
     [[nodiscard]] bool is_healthy() const { return health() != Health::critical; }
-    // It is healthy and its host is there, so it can take the clients of another instance.
+    // It is healthy and not held, so it can take the clients of another instance.
     [[nodiscard]] bool counts_as_capacity() const { return is_healthy() && !is_held(); }
     // Its program may be running, and a fallback may put it into the answers at any moment.
     [[nodiscard]] bool may_get_clients() const { return !is_drained() && !has(Reason::stopped); }

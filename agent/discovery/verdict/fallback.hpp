@@ -11,7 +11,7 @@
 
 namespace agent::verdict {
 
-// What it takes to bring an instance into an answer, from the first choice to the last resort.
+// The rule that brings an instance into an answer, from the first choice to the last resort.
 enum class Fallback : std::uint8_t {
     none,          // it is healthy enough for the question
     floor,         // the floor keeps it, together with the healthy ones

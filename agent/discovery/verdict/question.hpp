@@ -1,5 +1,5 @@
 #pragma once
-// What an output asks of a service's instances.
+// The conditions that an output sets for a service's instances.
 //
 // Thread:  any; a value.
 

@@ -28,7 +28,7 @@ inline constexpr std::chrono::minutes role_settles_in{1};
 inline constexpr std::chrono::seconds usual_start_lasts{15};
 inline constexpr std::chrono::minutes slow_start_lasts{10};
 
-// What the agent keeps on disk about one role of one instance. Others are named by their znodes.
+// The saved state of one role of one instance. Others are named by their znodes.
 struct RoleRecord {
     std::string service;
     std::string id;
@@ -60,7 +60,7 @@ struct Role {
     RoleRecord record;
     bool is_withheld = false;
     std::string holder = {};  // "db on host2", while that keeps the tag from a passing check
-    // What its checks say. An instance that is not healthy is `unknown`.
+    // The role that its checks report. An instance that is not healthy is `unknown`.
     enum class Claim : std::uint8_t { unknown, replica, primary };
     Claim claim = Claim::unknown;
     Time is_replica_from = {};             // for certain
