@@ -99,7 +99,8 @@ struct Tools {
         *launcher,
         agent.gate,
         {allowed,
-         jobs::OwnServices{agent.node.name, agent.registrar, agent.runner, agent.catalog}}};
+         jobs::OwnServices{agent.node.name, agent.registrar, agent.runner, agent.catalog},
+         agent.environment.clocks}};
     files::Keeper keeper{
         agent.client, engine, agent.registrar, agent.runner, keeper_options(agent)};
     files::VersionStore versions{agent.client, engine, store_options(agent)};

@@ -249,15 +249,16 @@ class Jobs(BareHosts):
         self.assertEqual(self.states(self.order("count", "--on", "host4")), ["done"])
         self.assertEqual(self.runs(number), [0, 0, 0, 1])
 
-    def test_a_host_whose_clock_is_wrong_by_a_day_acts_once(self):
+    def test_each_host_acts_once_although_the_clocks_of_a_server_and_a_member_are_wrong_by_a_day(self):
         library = self.directory / "clock.so"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("wrong_clock.c")], check=True)
-        self.member.stop()
-        self.member.inside += ["env", f"LD_PRELOAD={library}", "CLOCK_AHEAD=86400"]
-        self.member.start()
-        wait_until("it is back", lambda: self.first.members() == NAMES)
+        for host in self.hosts[1], self.member:
+            host.stop()
+            host.inside += ["env", f"LD_PRELOAD={library}", "CLOCK_AHEAD=86400"]
+            host.start()
+            wait_until("it is back", lambda: self.first.members() == NAMES)
 
-        job = self.order("count", "--on", "all")
+        job = self.order("count", "--on", "all", "--batch", "1")
 
         self.assertEqual((self.states(job), self.runs(job["ID"])), (["done"] * 4, [1] * 4))
 
@@ -295,6 +296,40 @@ class Jobs(BareHosts):
                 wait_until("it has caught up", lambda master=master, number=number: self.ask(
                     "jobs", "show", str(number), host=master).get("State") == "done", 60)
                 self.assertEqual(self.runs(number), [int(host in (other, self.member)) for host in self.hosts])
+
+
+@needs.root
+class Restore(BareHosts):
+    count = 2
+
+    def test_a_job_that_was_running_in_a_fresh_snapshot_runs_on_no_host_twice(self):
+        server, member = self.hosts
+        runs, opened, snapshot = (self.directory / name for name in ("runs", "open", "snapshot"))
+        for host in self.hosts:
+            host.configure(f"[[command]]\nname = 'gate'\nrun = ['/bin/sh', '-c', 'echo {host.name} >>{runs}; until [ -e {opened} ]; do sleep 0.1; done']")
+            host.start()
+        member.roster("join", server.invite())
+
+        def ask_server(*words):
+            return json.loads(server.roster("jobs", *words, "--json", fails=None).stdout or "{}")
+
+        def state():
+            return ask_server("show", "1").get("State", "running")
+
+        wait_until("both offer it", lambda: [command["Nodes"] for command in ask_server("commands")] == [["host1", "host2"]])
+        ask_server("run", "gate", "--on", "all", "--batch", "1", "--wait", "0s")
+        wait_until("the first host runs it", runs.exists)
+        server.roster("snapshot", "save", str(snapshot))
+        opened.touch()
+        wait_until("the job is done", lambda: state() == "done")
+
+        server.stop()
+        server.roster("snapshot", "restore", str(snapshot), "--force", "--data-dir", server.data)
+        server.start()
+
+        wait_until("the job has ended again", lambda: state() != "running", 90)
+        self.assertEqual(state(), "failed")
+        self.assertEqual(sorted(runs.read_text().split()), ["host1", "host2"])
 
 
 class FullHost(unittest.TestCase):

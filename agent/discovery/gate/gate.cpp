@@ -470,8 +470,6 @@ void Gate::set_unmended(std::vector<std::string> services) {
     state_->own->set_unmended(std::move(services));
 }
 
-std::int64_t Gate::now_ms() const { return state_->options.clock_ms(); }
-
 std::chrono::milliseconds Gate::time_left(const std::string& holder) const {
     return state_->own->time_left(holder);
 }

@@ -93,7 +93,6 @@ public:
     void release_when_out(std::string holder);
     void set_unmended(std::vector<std::string> services);  // see HostPermits
 
-    [[nodiscard]] std::int64_t now_ms() const;
     [[nodiscard]] std::chrono::milliseconds time_left(const std::string& holder) const;
     [[nodiscard]] const HostPermits& own() const;
     [[nodiscard]] Problems problems() const;                   // see Waiters

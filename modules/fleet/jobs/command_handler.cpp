@@ -1,5 +1,6 @@
 #include "modules/fleet/jobs/command_handler.hpp"
 
+#include "agent/base/host/boot_time.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/base/net/short_duration.hpp"
 #include "modules/fleet/jobs/allowed_command.hpp"
@@ -16,9 +17,9 @@ namespace {
 // Keys of the memo.
 constexpr const char* boot_key = "boot";
 constexpr const char* soft_reboots_key = "softReboots";  // 0.3.0 does not write it
-constexpr const char* asked_key = "asked";     // when it came to the gate, by the core's clock
-constexpr const char* ended_key = "ended";     // with the command's error
-constexpr std::string_view service_key = "+";  // and its name: how many instances served
+constexpr const char* asked_key = "asked";               // when it came to the gate, as a BootStamp
+constexpr const char* ended_key = "ended";               // with the command's error
+constexpr std::string_view service_key = "+";            // and its name: how many instances served
 
 constexpr std::size_t memo_bytes_max = 8U << 10U;  // further services are not waited for
 // A script may stop a service, work on its hosts, and start it again.
@@ -58,7 +59,7 @@ public:
     coord::Task<void> perform() {
         const auto checked = co_await run_.call(RunVerb::check);
         if (checked.state != RunState::missing) co_return end(TaskState::refused, checked.error);
-        task_.memo.try_emplace(asked_key, std::to_string(gate_.now_ms()));
+        task_.memo.try_emplace(asked_key, to_string(host::boot_stamp(options_.clocks)));
         const bool may_go = co_await permit_.take(gate_request(), command_.recovery);
         if (!may_go) co_return;
         remember(checked);
@@ -98,13 +99,14 @@ private:
         task_.why = std::move(why);
     }
 
-    // Not if the master has given the host up, or the task may be from a restored backup.
+    // Not if the master has given the host up, or the host has booted again.
     [[nodiscard]] bool still_waits() const {
         const auto asked = task_.memo.find(asked_key);
         if (!task_.waits || task_.state != TaskState::running || asked == task_.memo.end())
             return false;
-        return net::parse_decimal(asked->second).value_or(0) >
-               gate_.now_ms() - command_.recovery.count();
+        const auto now = host::boot_stamp(options_.clocks);
+        const auto waited = host::parse_boot_stamp(asked->second).age_at(now);
+        return waited && *waited < command_.recovery;
     }
 
     // Whether none of the services that the job is for serves here, so that it can only mend them.

@@ -10,6 +10,7 @@
 //          the whole host until then, because the command may touch any service. The last host of
 //          a rolling job is done only if the job's service serves somewhere.
 
+#include "agent/base/host/clocks.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "modules/fleet/jobs/launcher.hpp"
 #include "modules/fleet/jobs/own_services.hpp"
@@ -30,6 +31,7 @@ struct CommandHandlerOptions {
     std::function<Serving(std::optional<std::chrono::steady_clock::time_point> since,
                           const std::vector<std::string>& also)>
         find_serving;
+    const host::Clocks& clocks;
     // Services that were out must serve this long, so that balancers and resolvers have them again.
     std::chrono::milliseconds settling{2000};
     // How long services may take to come back after a command that has failed.

@@ -33,6 +33,8 @@ struct Stored {
     std::int64_t created_ms = 0;  // by the core's clock
     std::int64_t changed_ms = 0;
     std::uint64_t stamp = 0;  // of the index, when it took this
+    coord::Zxid created_zxid = {};
+    coord::Zxid changed_zxid = {};
 };
 
 // A job with its tasks.
@@ -77,7 +79,13 @@ public:
 private:
     template <class T>
     Stored<T> store(T value, const coord::Stat& stat) {
-        return {std::move(value), stat.version, stat.ctime, stat.mtime, ++stamp_};
+        return {std::move(value),
+                stat.version,
+                stat.ctime,
+                stat.mtime,
+                ++stamp_,
+                stat.czxid,
+                stat.mzxid};
     }
     coord::Fallible put_job(Number number, const coord::CachedZnode& znode);
     coord::Fallible

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/net/short_duration.hpp"
+#include "coord/proto/zxid_jump.hpp"
 
 #include <boost/range/adaptor/reversed.hpp>
 
@@ -85,7 +86,7 @@ private:
                 continue;
             }
             const auto state = task->value.state;
-            changed_ms_ = std::max(changed_ms_, task->changed_ms);
+            last_change_ = std::max(last_change_, {task->changed_zxid, task->changed_ms});
             if (!is_over(state)) active_.emplace_back(&host, task);
             if (state == TaskState::skipped) ++skipped_;
             if (is_failure(state) && failed_++ == 0) first_failure_ = describe(host, task->value);
@@ -116,9 +117,14 @@ private:
     [[nodiscard]] std::string why_stop() const {
         if (!job_.cancelled_by.empty()) return "cancelled by " + job_.cancelled_by;
         if (failed_ > 0 && (job_.stops_on_failure || !is_last_)) return failures();
-        const std::chrono::milliseconds rest(planner_.since_ms_ -
-                                             std::max(changed_ms_, entry_.job->changed_ms));
-        if (rest > rest_max && active_.empty() && !waiting_.empty())
+        const auto fence = static_cast<coord::Zxid>(planner_.fence_);
+        if (coord::count_restores(entry_.job->created_zxid) < coord::count_restores(fence))
+            return not_continued_after_restore;
+        // Only the time of day can measure an outage. Servers' clocks may differ, so it does not
+        // judge a job that has made progress under this master.
+        const auto [zxid, changed_ms] = last_change_;
+        const std::chrono::milliseconds rest(planner_.since_ms_ - changed_ms);
+        if (zxid < fence && rest > rest_max && active_.empty() && !waiting_.empty())
             return "not continued after more than " + net::short_duration(rest_max) +
                    " without a master";
         return {};
@@ -268,7 +274,9 @@ private:
     std::size_t skipped_ = 0;
     std::string first_failure_;
     std::string stuck_;  // the first host that keeps its place after its task
-    std::int64_t changed_ms_ = 0;
+    // Of the job or one of its tasks, with its time of day.
+    std::pair<coord::Zxid, std::int64_t> last_change_{entry_.job->changed_zxid,
+                                                      entry_.job->changed_ms};
 };
 
 // Removes the offers of hosts that two sweeps have found forgotten, once their tasks are gone.

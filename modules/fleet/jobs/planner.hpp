@@ -27,8 +27,11 @@ namespace agent::jobs {
 inline constexpr std::chrono::seconds claim_patience{30};
 // For a host that has claimed its task, after the end of its session. It may ask for more.
 inline constexpr std::chrono::seconds absence_patience{10};
-// A job that has rested for longer may be from a restored backup, and hosts may have done it.
+// A job that has had no master for longer may be from a copy of the disks, and hosts may have done it.
 inline constexpr std::chrono::minutes rest_max{10};
+// The core has lost the claims that were made after its snapshot.
+inline constexpr const char* not_continued_after_restore =
+    "not continued, because the core was restored or recovered after the job was ordered";
 inline constexpr std::size_t transactions_max = 256;  // of one plan
 inline constexpr std::chrono::hours sweep_every{1};
 inline constexpr std::size_t jobs_kept = 100;

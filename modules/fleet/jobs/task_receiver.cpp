@@ -1,9 +1,9 @@
 #include "modules/fleet/jobs/task_receiver.hpp"
 
-#include "agent/base/net/short_duration.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
+#include "coord/proto/zxid_jump.hpp"
 #include "coord/recipe/tree_cache.hpp"
 #include "coord/recipe/update_znode.hpp"
 #include "modules/fleet/jobs/planner.hpp"
@@ -93,12 +93,15 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         const bool is_new = !is_unfinished(claimed->task);
         bool is_ours = !is_new;
         if (is_new) is_ours = co_await claimed->claim(stat);
-        if (is_ours) co_await self->carry_out(claimed, is_new);
+        const bool is_restored = coord::was_restored(stat.mzxid, self->client.last_zxid());
+        if (is_restored) claimed->task.waits = false;  // It may have passed the gate since.
+        if (is_ours) co_await self->carry_out(claimed, is_new, is_restored);
         self->running.erase(claimed->number);
         self->look();
     }
 
-    coord::Task<void> carry_out(std::shared_ptr<TaskReporter> claimed, bool is_new) {
+    coord::Task<void>
+    carry_out(std::shared_ptr<TaskReporter> claimed, bool is_new, bool is_restored) {
         auto& task = claimed->task;
         auto& log = coord::logger("agent.orders");
         log.info("turn {} job={} kind={} name={} step={} by=\"{}\"",
@@ -109,7 +112,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
                  task.step,
                  task.by);
         const auto handler = handlers.find(task.kind);
-        const auto admitted = is_new ? admit(*claimed) : coord::Fallible();
+        const auto admitted = is_new ? admit(task, is_restored) : coord::Fallible();
         if (is_new) task.why = admitted.why();
         if (admitted.failed())
             task.state = TaskState::refused;
@@ -124,11 +127,9 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         co_await claimed->commit();
     }
 
-    coord::Fallible admit(const TaskReporter& claimed) const {
-        const auto& task = claimed.task;
+    coord::Fallible admit(const HostTask& task, bool is_restored) const {
         if (auto enabled = options.check_enabled(); enabled.failed()) return enabled;
-        if (claimed.is_stale())
-            return coord::failure("the job is older than " + net::short_duration(rest_max));
+        if (is_restored) return coord::failure(not_continued_after_restore);
         if (offers.has(task.kind, task.name)) return {};
         return coord::failure("its configuration has no [[" + task.kind + "]] \"" + task.name +
                               "\"");

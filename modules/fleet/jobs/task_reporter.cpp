@@ -3,7 +3,6 @@
 #include "coord/base/log.hpp"
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
-#include "modules/fleet/jobs/planner.hpp"
 
 #include <utility>
 
@@ -51,10 +50,7 @@ coord::Task<bool> TaskReporter::claim(coord::Stat stat) {
                 break;
             if (there) claimed = there->stat;
         }
-        if (claimed) {
-            is_stale_ = std::chrono::milliseconds(claimed->mtime - stat.mtime) > rest_max;
-            co_return !is_abandoned_;
-        }
+        if (claimed) co_return !is_abandoned_;
         co_await pause(report_retry);
     }
     co_return false;

@@ -27,8 +27,6 @@ public:
 
     // `stat` is that of the task as it was given. Returns false if the master has withdrawn it.
     coord::Task<bool> claim(coord::Stat stat);
-    // Whether the task had waited too long before the claim: it may be from a restored backup.
-    [[nodiscard]] bool is_stale() const { return is_stale_; }
     void abandon();
 
     void report() override;
@@ -51,7 +49,6 @@ private:
     std::uint64_t done_ = 0;
     bool is_writing_ = false;
     bool is_abandoned_ = false;
-    bool is_stale_ = false;
 };
 
 }  // namespace agent::jobs

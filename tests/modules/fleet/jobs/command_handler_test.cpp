@@ -2,10 +2,12 @@
 
 #include "tests/modules/fleet/jobs/scripted_launcher.hpp"
 #include "tests/support/run_until.hpp"
+#include "tests/support/set_clocks.hpp"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace agent::jobs {
 namespace {
@@ -53,13 +55,14 @@ protected:
     Serving after = before;
     coord::Client client{io, {.connect = "127.0.0.1:1", .resume = {}}};  // never started
     catalog::Catalog catalog{client};
-    std::int64_t now_ms = 0;
-    gate::Gate gate{client, catalog, {"host1", [this] { return now_ms; }}};
+    SetClocks clocks;
+    gate::Gate gate{client, catalog, {"host1", [this] { return clocks.wall_ms(); }}};
     CommandHandler handler{io,
                            launcher,
                            gate,
                            {commands,
                             [this](auto since, const auto&) { return since ? after : before; },
+                            clocks,
                             milliseconds(20),
                             milliseconds(20)}};
     std::shared_ptr<NotedTask> claimed = std::make_shared<NotedTask>();
@@ -148,8 +151,12 @@ TEST_F(CommandHandlerTest,
     given_up.state = TaskState::unknown;
 
     EXPECT_EQ(resume(given_up), TaskState::failed);
+    clocks.error = std::chrono::hours(24);
     EXPECT_EQ(resume(waiting), TaskState::done);
-    now_ms += commands[0].recovery.count();
+    const auto first_boot = std::exchange(clocks.boot, "second/1");
+    EXPECT_EQ(resume(waiting), TaskState::failed);
+    clocks.boot = first_boot;
+    clocks.running += commands[0].recovery;
     EXPECT_EQ(resume(waiting), TaskState::failed);
     EXPECT_EQ(count(RunVerb::start), 1);
 }

@@ -47,6 +47,7 @@ public:
     std::map<std::string, coord::CachedZnode> znodes;
     std::deque<std::string> history;  // the paths that have changed
     std::int64_t now_ms = 1'000'000;
+    coord::Zxid zxid = {};  // of all writes
 
 private:
     using Znodes = std::map<std::string, coord::CachedZnode>;
@@ -59,7 +60,10 @@ private:
         changed.push_back(op.path);
         return in
             .emplace(op.path,
-                     coord::CachedZnode{op.path, op.data, {.ctime = now_ms, .mtime = now_ms}})
+                     coord::CachedZnode{
+                         op.path,
+                         op.data,
+                         {.czxid = zxid, .mzxid = zxid, .ctime = now_ms, .mtime = now_ms}})
             .second;
     }
     bool apply(const coord::SetDataOp& op, Znodes& in, Paths& changed) const {
@@ -67,6 +71,7 @@ private:
         auto& znode = in.at(op.path);
         znode.data = op.data;
         znode.stat.mtime = now_ms;
+        znode.stat.mzxid = zxid;
         ++znode.stat.version;
         changed.push_back(op.path);
         return true;

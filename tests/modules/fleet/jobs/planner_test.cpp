@@ -1,5 +1,6 @@
 #include "modules/fleet/jobs/planner.hpp"
 
+#include "coord/proto/zxid_jump.hpp"
 #include "tests/modules/fleet/jobs/model_tree.hpp"
 
 #include <gtest/gtest.h>
@@ -203,6 +204,30 @@ TEST_F(JobPlanner, a_job_from_long_before_the_master_is_not_continued) {
     planner = Planner(6, tree.now_ms + 601'000);
 
     EXPECT_EQ(settle(), "skipped");
+}
+
+TEST_F(JobPlanner, a_master_whose_clock_is_ahead_continues_the_jobs_of_its_term) {
+    planner = Planner(6, tree.now_ms + 3'600'000);
+    tree.zxid = coord::Zxid{7};
+
+    submit(job_for({"a", "b"}, 1));
+    settle();
+    report("a", TaskState::done);
+
+    EXPECT_EQ(settle(), "done ordered");
+}
+
+TEST_F(JobPlanner, a_job_from_before_a_restore_is_not_continued_however_young_it_is) {
+    submit(job_for({"a", "b", "c"}, 2));
+    settle();
+    report("a", TaskState::running);
+
+    planner = Planner(coord::zxid_jump + 6, tree.now_ms);
+    tree.zxid = coord::Zxid{coord::zxid_jump + 7};
+    report("a", TaskState::done);
+
+    EXPECT_EQ(settle(), "done skipped skipped");
+    EXPECT_EQ(tree.job(1).state, JobState::failed);
 }
 
 TEST_F(JobPlanner, the_offers_of_a_forgotten_host_go_after_an_hour) {
