@@ -3,6 +3,7 @@
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "agent/discovery/connections/address_plan.hpp"
+#include "coord/base/deadlines.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/proto/zxid_jump.hpp"
@@ -49,9 +50,21 @@ struct AddressKeeper::State {
     struct Term {
         explicit Term(coord::Zxid number) : fence(static_cast<std::int64_t>(number)) {}
 
+        void note_change(const std::string& service) {
+            changed.insert(service);
+            const auto now = Clock::now();
+            while (const auto over = cached.first_due(now)) cached.erase(*over);
+            cached.set(service, now + address_ttl);
+        }
+        [[nodiscard]] bool is_cached(const std::string& service) const {
+            return Clock::now() < cached.find(service).value_or(begun + address_ttl);
+        }
+
         const std::int64_t fence;
-        std::set<std::string> changed;   // services to review
-        std::set<std::string> waiting;   // to review again in a while
+        const Clock::time_point begun = Clock::now();
+        coord::Deadlines<Clock::time_point> cached;  // the services that have changed lately
+        std::set<std::string> changed;               // services to review
+        std::set<std::string> waiting;               // to review again in a while
         std::set<std::string> unserved;  // those among them for which the range has no room
         std::uint32_t size = 0;          // of the range for which all services were reviewed
         Clock::time_point sized_at;
@@ -155,7 +168,8 @@ std::vector<coord::Op> AddressKeeper::State::plan(Term& now, const coord::ZnodeD
                      {now.size,
                       clock_ms(),
                       Clock::now() - now.sized_at > renumbers_after,
-                      [this](const auto& service) { return store.is_living(service); }});
+                      [this](const auto& service) { return store.is_living(service); },
+                      [&now](const auto& service) { return now.is_cached(service); }});
     if (counter.restores != restores) plan.skip_ahead(std::random_device()());
     while (!now.changed.empty() && plan.writes().size() < address_writes_max) {
         auto service = std::move(now.changed.extract(now.changed.begin()).value());
@@ -227,7 +241,7 @@ AddressKeeper::AddressKeeper(coord::Client& client,
         if (!state.term) return;
         // Without a host that wants addresses, the set must not grow with each new name.
         if (state.hosts_by_range.empty()) return;
-        state.term->changed.insert(service);
+        state.term->note_change(service);
         state.loop.wake();
     });
 }

@@ -59,12 +59,12 @@ std::optional<std::uint32_t> AddressPlan::take_free() {
 }
 
 std::optional<std::uint32_t> AddressPlan::take_unused() {
-    const auto before_ms = facts_.now_ms - std::chrono::milliseconds(address_ttl).count();
-    while (next_unused_ != book_.unused().end() && next_unused_->first <= before_ms) {
+    while (next_unused_ != book_.unused().end()) {
         const auto& service = (next_unused_++)->second;
         const auto number = book_.number_of(service);
         if (number == 0 || number > facts_.size) continue;
         if (written_.contains(service) || facts_.is_living(service)) continue;
+        if (facts_.is_cached(service)) continue;
         write(service, std::nullopt);
         return number;
     }

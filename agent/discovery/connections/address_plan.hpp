@@ -27,10 +27,12 @@ struct AddressWrite {
 };
 
 struct PlanFacts {
-    std::uint32_t size = 0;  // of the range; at least 1
-    std::int64_t now_ms = 0;
+    std::uint32_t size = 0;     // of the range; at least 1
+    std::int64_t now_ms = 0;    // only orders the unused numbers
     bool may_renumber = false;  // a service whose number is beyond `size`
     std::function<bool(const std::string& service)> is_living;
+    // Whether the service has gone so lately that resolvers may still have its address.
+    std::function<bool(const std::string& service)> is_cached;
 };
 
 class AddressPlan {

@@ -18,7 +18,8 @@ protected:
     // Services whose names begin with "gone" have no instance.
     AddressPlan make_plan(std::uint32_t size, std::uint32_t last, bool may_renumber = false) {
         const auto is_living = [](const std::string& name) { return !name.starts_with("gone"); };
-        return {book_, last, {size, now_ms, may_renumber, is_living}};
+        const auto is_cached = [](const std::string& name) { return name == "gone-just-now"; };
+        return {book_, last, {size, now_ms, may_renumber, is_living, is_cached}};
     }
 
 private:
@@ -50,9 +51,9 @@ TEST_F(AddressPlanTest, a_service_keeps_its_number_when_it_goes_and_comes_back) 
 }
 
 TEST_F(AddressPlanTest, a_full_range_gives_the_longest_unused_but_none_that_caches_may_have) {
-    store({"gone-later", {1, 20}});
+    store({"gone-later", {1, 2 * now_ms}});
     store({"gone-first", {2, 10}});
-    store({"gone-just-now", {3, now_ms - 59'000}});
+    store({"gone-just-now", {3, 1}});  // by a wrong clock
     store({"back", {4, 5}});
     auto plan = make_plan(4, 4);
 
