@@ -98,6 +98,10 @@ void Links::end() {
 void Links::arrange() {
     const auto trust = is_running_ ? store_.trust() : std::make_shared<const Trust>();
     is_dialling_ = may_dial();
+    second_calls_.forget_unused();
+    for (const auto& site : trust->sites)
+        second_calls_.note(site.second_call_ms, {steady_now(), options_.clock_ms()}, has_sites_);
+    has_sites_ = !trust->sites.empty();
     for (const auto& [name, open] : open_) {
         const auto* const site = trust->find(name);
         const bool is_deposed = !is_dialling_ && !open.site.addresses.empty();
@@ -218,23 +222,21 @@ coord::Task<bool>
 Links::is_second_caller(LinkedSite site, std::string caller, std::int64_t restores) {
     const auto record = options_.find_record(site.name);
     const bool is_linked = record.state == SiteState::linked;
-    const auto asked_ms = options_.clock_ms();
     const bool is_known_copy = restores > site.restores && site.second_caller == caller &&
-                               asked_ms - site.second_call_ms < restored_copy_waits.count();
+                               since_second_call(site) < restored_copy_waits;
     // Any server of the copy may call.
-    const bool must_wait = restores >= site.restores && !find_second_caller(&site).empty() &&
-                           (restores > site.restores || site.second_caller == caller) &&
-                           (is_linked || asked_ms - record.since_ms < clone_waits.count());
+    const bool must_wait =
+        restores >= site.restores && !find_second_caller(&site).empty() &&
+        (restores > site.restores || site.second_caller == caller) &&
+        (is_linked || options_.clock_ms() - record.since_ms < clone_waits.count());
     bool is_second = is_known_copy || must_wait;
     if (!is_second && is_linked && (record.keeper != options_.node || open_.contains(site.name)))
         is_second = co_await options_.test_link(site.name);
-    const auto now_ms = options_.clock_ms();
-    if (!is_second || now_ms - site.second_call_ms < second_calls_every.count() / 2)
-        co_return is_second;
+    if (!is_second || since_second_call(site) < second_calls_every / 2) co_return is_second;
     if (find_second_caller(&site).empty())
         options_.note(site.name, "second caller refused", caller);
     site.second_caller = std::move(caller);
-    site.second_call_ms = now_ms;
+    site.second_call_ms = options_.clock_ms();
     co_await remember(site, site);
     co_return true;
 }
@@ -242,9 +244,16 @@ Links::is_second_caller(LinkedSite site, std::string caller, std::int64_t restor
 // Empty once it has stopped calling.
 std::string Links::find_second_caller(const LinkedSite* site) const {
     if (site == nullptr || site->second_caller.empty()) return {};
-    const bool is_over = site->second_call_ms != 0 && options_.clock_ms() - site->second_call_ms >
-                                                          3 * second_calls_every.count();
+    const bool is_over =
+        site->second_call_ms != 0 && since_second_call(*site) > 3 * second_calls_every;
     return is_over ? std::string() : site->second_caller;
+}
+
+// Any server may have noted that call, and its clock may be wrong.
+std::chrono::milliseconds Links::since_second_call(const LinkedSite& site) const {
+    if (site.second_call_ms == 0) return std::chrono::milliseconds::max();
+    const Now now{steady_now(), options_.clock_ms()};
+    return age_at(second_calls_.find(site.second_call_ms, now), now.steady);
 }
 
 // ---- dialling

@@ -14,6 +14,7 @@
 //          Broken trust is a problem of the master; silence is not, because it shows in the
 //          site's record.
 
+#include "agent/base/model/ages.hpp"
 #include "agent/base/model/problem.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/cluster/authority/cluster_door.hpp"
@@ -135,6 +136,7 @@ private:
     judge(Greeting asked, std::shared_ptr<TlsLink> link, LinkedSite& proved);
     coord::Task<bool> is_second_caller(LinkedSite site, std::string caller, std::int64_t restores);
     [[nodiscard]] std::string find_second_caller(const LinkedSite* site) const;
+    [[nodiscard]] std::chrono::milliseconds since_second_call(const LinkedSite& site) const;
     [[nodiscard]] bool may_dial() const;
     // Gives up this server's own turn. Returns whether no server has one then.
     coord::Task<bool> free_turn(std::string name);
@@ -175,6 +177,8 @@ private:
     std::map<std::string, Open> open_;         // by site
     std::map<std::string, Dialler> diallers_;  // by site
     std::set<std::string> taken_;  // sites that have refused this server as a second caller
+    Ages second_calls_;
+    bool has_sites_ = false;  // as of the last arrange()
     std::uint64_t last_dialler_ = 0;
     std::multiset<std::string> unproved_;  // their addresses
     bool is_running_ = false;
