@@ -79,7 +79,7 @@ async def begin_site_drain(server: Host, lasts: int) -> IsInForce:
 
 
 async def begin_permit(holder: Instance, other: Instance) -> IsInForce:
-    """While one instance may restart, the other one may not."""
+    """While one instance may restart, the other one must not."""
     async def is_granted(instance: Instance) -> bool | None:
         reply = await instance.host.ask("PUT", f"/v1/roster/restarts/{instance.id}")
         return json.loads(reply[1])["Granted"] if reply and reply[0] == 200 else None
@@ -140,7 +140,7 @@ async def drain_for_a_time(turn: Turn) -> None:
 # --- Scripted histories -----------------------------------------------------------------------------------------------------------
 
 LASTS = 60
-# What happens to the clocks, and whether the master reboots. The permit is too short to show anything in a reboot.
+# The step of the clocks, and whether the master reboots. The permit is too short to show anything in a reboot.
 EVENTS = {"nothing": (None, False), "the master's clock steps": ("master", False), "all clocks step": ("all", False),
           "the master boots with a wrong clock": ("master", True), "the master boots while all clocks step": ("all", True)}
 

@@ -40,6 +40,9 @@ class ReturningPrimary(unittest.TestCase):
     def expect(self, **holders):
         wait_until(f"the roles are {holders}", lambda: self.holders() == holders, 30)
 
+    def soon(self):
+        return [(line["Problem"], line["Host"]) for line in self.core.get("/v1/roster/overview").json()["Soon"] if line["Problem"].startswith("role")]
+
     def problems(self):
         return [(line["Problem"], line["Host"]) for line in self.core.get("/v1/roster/overview").json()["Wrong"] if line["Problem"].startswith("role_")]
 
@@ -171,6 +174,18 @@ class ReturningPrimary(unittest.TestCase):
         self.start("old")
         self.expect(old=True, new=False)
         wait_until("the file is written anew", lambda: "heldIn" in (self.folder / "old/roles.json").read_text())
+        wait_until("status reports it", lambda: self.soon() == [("roles_not_saved", "old")], 30)
+
+    def test_a_failed_write_is_reported_and_repeated(self):
+        obstacle = self.folder / "old/roles.json"
+        obstacle.mkdir()
+        self.register(old=True, new=False)
+        wait_until("status reports it", lambda: self.soon() == [("roles_not_saved", "old")], 30)
+
+        obstacle.rmdir()
+
+        self.await_saved("old")
+        wait_until("the report has ended", lambda: not self.soon(), 30)
 
 
 if __name__ == "__main__":

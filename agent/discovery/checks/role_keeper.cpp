@@ -5,8 +5,8 @@
 #include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/shell_word.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/file.hpp"
-#include "coord/base/log.hpp"
 
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
@@ -21,6 +21,10 @@ namespace agent::checks {
 namespace {
 
 constexpr std::chrono::milliseconds roles_reviewed_every{20};  // at most
+// After the review of a large service, the thread has so many times as long for other work.
+constexpr int review_rest_factor = 9;
+constexpr std::chrono::nanoseconds review_rest_max = std::chrono::seconds(1);
+constexpr std::chrono::hours damage_reported_for{1};
 constexpr std::size_t unregistered_roles_max = 1000;
 constexpr std::size_t roles_file_bytes_max = std::size_t{64} << 20U;
 constexpr std::size_t role_problems_max = 4;
@@ -33,28 +37,23 @@ constexpr auto fields_of(const RolesFile*) {
     return std::tuple{Field{&RolesFile::roles, {.znode = "roles"}}};
 }
 
-std::vector<verdict::RoleRecord> load_roles(const std::filesystem::path& path) {
-    Parsed<RolesFile> read{std::nullopt, "it is too large"};
+Parsed<RolesFile> read_roles(const std::filesystem::path& path) {
     try {
         const coord::File file(path, coord::File::Mode::read);
-        if (file.size() <= roles_file_bytes_max)
-            read = decode_fields<RolesFile>(file.read(0, file.size()));
+        if (file.size() > roles_file_bytes_max) return {std::nullopt, "it is too large"};
+        return decode_fields<RolesFile>(file.read(0, file.size()));
     } catch (const std::system_error& failure) {
-        if (failure.code() == std::errc::no_such_file_or_directory) return {};
-        read.error = failure.what();
+        if (failure.code() == std::errc::no_such_file_or_directory) return {RolesFile(), {}};
+        return {std::nullopt, failure.what()};
     }
-    if (read.value) return std::move(read.value->roles);
-    coord::logger("agent.checks")
-        .warn("roles not restored file={} why=\"{}\"", path.string(), read.error);
-    return {};
 }
 
-void save_roles(const std::filesystem::path& path, const RolesFile& content) {
+coord::Fallible write_roles(const std::filesystem::path& path, const RolesFile& content) {
     try {
         coord::replace_file(path, boost::json::serialize(fields_json(content, &Keys::znode)));
+        return {};
     } catch (const std::system_error& failure) {
-        coord::logger("agent.checks")
-            .warn("roles not kept for a restart why=\"{}\"", failure.what());
+        return coord::failure(failure.what());
     }
 }
 
@@ -66,28 +65,32 @@ RoleKeeper::RoleKeeper(coord::Client& client,
     : client_(client),
       registrar_(registrar),
       options_(std::move(options)),
-      life_(options_.boot_id + " "),
+      boot_and_session_(options_.boot_id + " "),
       reviewing_(client.io(), "roles", {.pace = roles_reviewed_every}, [this] { review(); }) {}
 
 void RoleKeeper::start() {
-    saved_ = load_roles(options_.file);
-    for (const auto& record : saved_) {
-        auto& role = roles_[{record.id, record.tag}];
-        role.record = record;
-        role.is_withheld = record.held_in.empty();
-    }
+    load();
     waits_until_ = std::chrono::steady_clock::now() + options_.session_timeout;
     reviewing_.start_asleep();
+    saving_.start_asleep();
     review();
+}
+
+void RoleKeeper::stop() {
+    if (saving_.is_started() && list_records() != saved_)
+        options_.disk.post([path = options_.file, all = list_records()] {
+            std::ignore = write_roles(path, {all});
+        });
+    reviewing_.stop();
+    saving_.stop();
 }
 
 // The registrar writes its instances only after its node, so they do not get ahead of this.
 void RoleKeeper::on_session_state(coord::SessionState state) {
     if (state != coord::SessionState::connected) return;
     const auto session = static_cast<std::uint64_t>(client_.session().id);
-    auto life = fmt::format("{} {:016x}", options_.boot_id, session);
-    if (life == life_) return;
-    life_ = std::move(life);
+    const auto current = fmt::format("{} {:016x}", options_.boot_id, session);
+    if (std::exchange(boot_and_session_, current) == current) return;
     has_connected_ = true;
     for (auto& [key, role] : roles_) role.seen_before = find_last_write(role);
     waits_until_ = std::chrono::steady_clock::now() + options_.session_timeout;
@@ -124,18 +127,19 @@ CatalogIndex RoleKeeper::find_last_write(const Kept& role) const {
     return own ? own->modify_index : CatalogIndex();
 }
 
-// Returns whether the tag is withheld. The catalog has caught up with a new life when it shows a new
-// write of the instance. One that is not registered yet waits for that, however late it comes.
+// Returns whether the tag is withheld. The catalog has caught up with a new session when it shows a
+// new write of the instance. One that is not registered yet waits for that, however late it comes.
 bool RoleKeeper::review(Kept& role, Time now) {
     const auto& record = role.record;
-    const bool is_returning = !record.held_in.empty() && !record.held_in.starts_with(life_);
+    const bool is_returning =
+        !record.held_in.empty() && !record.held_in.starts_with(boot_and_session_);
     const bool waits = now < waits_until_;
     if (!has_connected_) return role.is_withheld || (is_returning && waits);
     const auto written = find_last_write(role);
     if (written == CatalogIndex() && (is_returning || role.is_withheld)) return true;
     if (is_returning && written == role.seen_before) return role.is_withheld || waits;
     const auto all = catalog::unite(options_.catalog.find_spellings(record.service));
-    verdict::review(role, instances_of(all.get()), registrar_.node().name, life_, now);
+    verdict::review(role, instances_of(all.get()), registrar_.node().name, boot_and_session_, now);
     if (role.settles_at) reviewing_.wake_at(*role.settles_at);
     return role.is_withheld || (waits && !record.successor.empty() && record.held_in.empty());
 }
@@ -149,7 +153,9 @@ void RoleKeeper::review() {
     if (!withheld.empty() && now < waits_until_) reviewing_.wake_at(waits_until_);
     registrar_.set_withheld_tags(std::move(withheld));
     forget_surplus(now);
-    save();
+    saving_.wake();
+    const auto took = std::chrono::steady_clock::now() - now;
+    reviewing_.rest(std::min(review_rest_factor * took, review_rest_max));
 }
 
 // An instance that was deregistered may return, so its role is kept for as long as there is room.
@@ -167,13 +173,42 @@ void RoleKeeper::forget_surplus(Time now) {
         roles_.erase(std::ranges::min_element(roles_, {}, time_of));
 }
 
-void RoleKeeper::save() {
-    RolesFile content;
-    for (const auto& [key, role] : roles_) content.roles.push_back(role.record);
-    if (content.roles == saved_) return;
-    saved_ = content.roles;
-    options_.disk.post(
-        [path = options_.file, content = std::move(content)] { save_roles(path, content); });
+void RoleKeeper::load() {
+    const auto read = read_roles(options_.file);
+    if (!read.value)
+        return not_read_.raise(fmt::format("roles not restored file={} why=\"{}\"",
+                                           options_.file.string(),
+                                           read.error),
+                               damage_reported_for);
+    saved_ = read.value->roles;
+    for (const auto& record : *saved_) {
+        auto& role = roles_[{record.id, record.tag}];
+        role.record = record;
+        role.is_withheld = record.held_in.empty();
+    }
+}
+
+RoleKeeper::Records RoleKeeper::list_records() const {
+    Records all;
+    for (const auto& [key, role] : roles_) all.push_back(role.record);
+    return all;
+}
+
+coord::Task<void> RoleKeeper::save(coord::Loop::Run run) {
+    RolesFile content{list_records()};
+    if (content.roles == saved_) co_return;
+    auto writing = coord::on_disk(
+        options_.disk, [path = options_.file, content] { return write_roles(path, content); });
+    const auto written = co_await std::move(writing);
+    if (run.has_ended()) co_return;
+    if (written.failed()) {
+        saved_.reset();
+        not_written_.raise(
+            fmt::format("roles not saved for the next start why=\"{}\"", written.why()));
+        co_return saving_.retry();
+    }
+    saved_ = std::move(content.roles);
+    not_written_.clear();
 }
 
 Problems RoleKeeper::problems() const {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,8 @@ namespace agent::verdict {
 namespace {
 
 using catalog::InstanceView;
+
+constexpr std::size_t stale_max = 64;  // former primaries that one role remembers
 
 // Whether its checks give it the tag, which it lacks.
 bool is_waiting(const InstanceView& instance, const std::string& tag) {
@@ -57,6 +60,7 @@ Holders find_holders(const RoleRecord& role, const catalog::Instances& all, std:
         else if (!instance.is_held())
             holders.own = &instance;
     }
+    holders.stale.resize(std::min(holders.stale.size(), stale_max));
     return holders;
 }
 
@@ -105,14 +109,15 @@ void review_replaced(Role& role, const Holders& holders, Role::Time now) {
 void review(Role& role,
             const catalog::Instances& instances,
             std::string_view node,
-            const std::string& life,
+            const std::string& boot_and_session,
             Role::Time now) {
     auto& record = role.record;
     role.is_withheld = false;
     role.holder.clear();
     const auto holders = find_holders(record, instances, node);
     if (holders.other != nullptr && !record.held_in.empty()) {
-        if (record.held_in != life || holders.own == nullptr || !holders.own->is_healthy())
+        if (record.held_in != boot_and_session || holders.own == nullptr ||
+            !holders.own->is_healthy())
             record.successor = holders.other->record.znode();
         record.held_in.clear();
         record.stale.clear();
@@ -121,7 +126,7 @@ void review(Role& role,
     if (role.settles_at && now >= *role.settles_at)
         role = {{record.service, record.id, record.tag}};
     if (holders.other == nullptr && holders.own != nullptr && has_tag(*holders.own, record.tag)) {
-        record.held_in = life;
+        record.held_in = boot_and_session;
         // A successor waits for a moment as well, when it returns or is promoted, and is not stale.
         if (record.successor.empty() && holders.own->is_healthy()) record.stale = holders.stale;
     }

@@ -68,11 +68,11 @@ struct Role {
     std::optional<Time> settles_at = {};
 };
 
-// Updates the role by a current view of its service. `life` names this boot and this session.
+// Updates the role by a current view of its service.
 void review(Role& role,
             const catalog::Instances& instances,
             std::string_view node,
-            const std::string& life,
+            const std::string& boot_and_session,
             Role::Time now);
 
 }  // namespace agent::verdict

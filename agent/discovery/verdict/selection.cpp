@@ -136,7 +136,7 @@ void rank(std::vector<Choice>& choices, bool by_zone) {
                                                : Rule::chosen;
         if (by_zone) {
             const unsigned here = *choice.is_near ? 1 : 0;
-            const unsigned shift = least == 0 ? 1 : 0;  // There is no priority below 0.
+            const unsigned shift = least == 0 ? 1 : 0;  // A priority cannot be negative.
             choice.priority = static_cast<std::uint16_t>(2U * choice.priority + shift - here);
         }
         least_rank = std::min(least_rank, choice.priority);

@@ -40,17 +40,17 @@ protected:
         std::vector<catalog::InstanceView> all;
         all.reserve(hosts.size());
         for (const auto& on : hosts) all.push_back(make_instance(on));
-        review(role, all, "b", life, now);
+        review(role, all, "b", session, now);
         return role.is_withheld;
     }
     void come_back_replaced() {
         see({{"b", Is::primary}, {"c", Is::replica}});
-        life = "second";
+        session = "second";
         EXPECT_TRUE(see({{"b", Is::waiting}, {"c", Is::primary}}));
     }
 
     Role role{{"db", "db", "primary"}};
-    std::string life = "first";
+    std::string session = "first";
     Role::Time now;
 };
 
@@ -63,7 +63,7 @@ TEST_F(RoleTest, names_the_successor_only_while_the_check_passes) {
 
 TEST_F(RoleTest, is_replaced_while_its_program_still_starts) {
     see({{"b", Is::primary}, {"c", Is::replica}});
-    life = "second";
+    session = "second";
     EXPECT_FALSE(see({{"b", Is::replica}, {"c", Is::replica}}));
     EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
 }
@@ -76,7 +76,7 @@ TEST_F(RoleTest, is_replaced_while_it_is_not_registered) {
 TEST_F(RoleTest, is_not_replaced_by_a_second_primary_that_it_has_seen_come) {
     see({{"b", Is::primary}, {"c", Is::replica}});
     EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
-    life = "second";
+    session = "second";
     EXPECT_FALSE(see({{"b", Is::primary}, {"c", Is::primary}}));
 }
 
@@ -100,12 +100,12 @@ TEST_F(RoleTest, stays_replaced_while_it_waits_or_stands_in) {
 
 TEST_F(RoleTest, is_not_replaced_by_a_stale_primary_that_has_stood_in) {
     see({{"a", Is::waiting}, {"b", Is::primary}});
-    life = "second";
+    session = "second";
     EXPECT_FALSE(see({{"a", Is::primary}, {"b", Is::waiting}}));
     EXPECT_FALSE(see({{"a", Is::primary}, {"b", Is::primary}}));
 
     see({{"a", Is::replica}, {"b", Is::primary}});
-    life = "third";
+    session = "third";
     EXPECT_TRUE(see({{"a", Is::primary}, {"b", Is::waiting}}));
 }
 
