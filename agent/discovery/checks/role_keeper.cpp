@@ -197,12 +197,12 @@ RoleKeeper::Records RoleKeeper::list_records() const {
 coord::Task<void> RoleKeeper::save(coord::Loop::Run run) {
     RolesFile content{list_records()};
     if (content.roles == saved_) co_return;
+    saved_.reset();
     auto writing = coord::on_disk(
         options_.disk, [path = options_.file, content] { return write_roles(path, content); });
     const auto written = co_await std::move(writing);
     if (run.has_ended()) co_return;
     if (written.failed()) {
-        saved_.reset();
         not_written_.raise(
             fmt::format("roles not saved for the next start why=\"{}\"", written.why()));
         co_return saving_.retry();

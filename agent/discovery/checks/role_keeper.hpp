@@ -72,7 +72,7 @@ private:
     const RoleKeeperOptions options_;
     // By service id and tag, in lower case.
     std::map<std::pair<std::string, std::string>, Kept> roles_;
-    std::optional<Records> saved_;  // nothing: the file must be written anew
+    std::optional<Records> saved_;  // nothing: the content of the file is unknown
     std::string boot_and_session_;  // without the session until the first connection
     bool has_connected_ = false;
     Time waits_until_;

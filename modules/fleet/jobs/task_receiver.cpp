@@ -1,5 +1,6 @@
 #include "modules/fleet/jobs/task_receiver.hpp"
 
+#include "agent/base/net/short_duration.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/proto/path.hpp"
@@ -30,7 +31,8 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
                 1,
                 {.put = [this](const auto& znode) { put(znode); },
                  .removed = [this](auto path, auto) { remove(path); },
-                 .settled = [this](auto) { look(); }}) {}
+                 .settled = [this](auto) { look(); },
+                 .has_read_all = [this](auto zxid) { read_at = zxid; }}) {}
 
     // ---- offers
 
@@ -93,15 +95,13 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         const bool is_new = !is_unfinished(claimed->task);
         bool is_ours = !is_new;
         if (is_new) is_ours = co_await claimed->claim(stat);
-        const bool is_restored = coord::was_restored(stat.mzxid, self->client.last_zxid());
-        if (is_restored) claimed->task.waits = false;  // It may have passed the gate since.
-        if (is_ours) co_await self->carry_out(claimed, is_new, is_restored);
+        if (is_ours) co_await self->carry_out(claimed, is_new, stat.mzxid);
         self->running.erase(claimed->number);
         self->look();
     }
 
     coord::Task<void>
-    carry_out(std::shared_ptr<TaskReporter> claimed, bool is_new, bool is_restored) {
+    carry_out(std::shared_ptr<TaskReporter> claimed, bool is_new, coord::Zxid written_at) {
         auto& task = claimed->task;
         auto& log = coord::logger("agent.orders");
         log.info("turn {} job={} kind={} name={} step={} by=\"{}\"",
@@ -112,8 +112,8 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
                  task.step,
                  task.by);
         const auto handler = handlers.find(task.kind);
-        const auto admitted = is_new ? admit(task, is_restored) : coord::Fallible();
-        if (is_new) task.why = admitted.why();
+        const auto admitted = admit(*claimed, is_new, written_at);
+        if (is_new || admitted.failed()) task.why = admitted.why();
         if (admitted.failed())
             task.state = TaskState::refused;
         else if (handler != handlers.end() && is_new)
@@ -127,9 +127,15 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
         co_await claimed->commit();
     }
 
-    coord::Fallible admit(const HostTask& task, bool is_restored) const {
+    coord::Fallible admit(const TaskReporter& claimed, bool is_new, coord::Zxid written_at) const {
+        const auto& task = claimed.task;
+        if ((is_new || task.waits) && coord::was_restored(written_at, client.last_zxid()))
+            return coord::failure(not_continued_after_restore);
+        if (!is_new) return {};
         if (auto enabled = options.check_enabled(); enabled.failed()) return enabled;
-        if (is_restored) return coord::failure(not_continued_after_restore);
+        // A task that a watch has reported is new, whatever the clocks of the servers say.
+        if (written_at <= read_at && claimed.is_stale())
+            return coord::failure("the job is older than " + net::short_duration(rest_max));
         if (offers.has(task.kind, task.name)) return {};
         return coord::failure("its configuration has no [[" + task.kind + "]] \"" + task.name +
                               "\"");
@@ -142,6 +148,7 @@ struct TaskReceiver::State : std::enable_shared_from_this<State> {
     std::map<Number, Given> due;
     std::map<Number, std::shared_ptr<TaskReporter>> running;
     std::set<std::pair<Number, std::string>> taken;  // by this process: jobs and their steps
+    coord::Zxid read_at{};                           // of the last full read
     bool is_following = false;
     coord::MetricSet metrics;
     coord::CounterArray<words(TaskState()).size()> results{
@@ -186,9 +193,11 @@ void TaskReceiver::stop() {
     for (const auto& [number, claimed] : state_->running) claimed->abandon();
 }
 
-// The core may have been restored from a backup that lacks the offers.
+// The core may have been restored from a backup that lacks the offers, or the results of tasks.
 void TaskReceiver::on_session_state(coord::SessionState state) {
-    if (state == coord::SessionState::expired) state_->offering.wake();
+    if (state != coord::SessionState::expired) return;
+    state_->offering.wake();
+    std::erase_if(state_->taken, [this](const auto& step) { return !is_performing(step.first); });
 }
 
 void TaskReceiver::look() { state_->look(); }

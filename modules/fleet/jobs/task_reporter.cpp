@@ -3,6 +3,7 @@
 #include "coord/base/log.hpp"
 #include "coord/base/uuid.hpp"
 #include "coord/recipe/update_znode.hpp"
+#include "modules/fleet/jobs/planner.hpp"
 
 #include <utility>
 
@@ -50,7 +51,10 @@ coord::Task<bool> TaskReporter::claim(coord::Stat stat) {
                 break;
             if (there) claimed = there->stat;
         }
-        if (claimed) co_return !is_abandoned_;
+        if (claimed) {
+            is_stale_ = std::chrono::milliseconds(claimed->mtime - stat.mtime) > rest_max;
+            co_return !is_abandoned_;
+        }
         co_await pause(report_retry);
     }
     co_return false;

@@ -27,6 +27,8 @@ public:
 
     // `stat` is that of the task as it was given. Returns false if the master has withdrawn it.
     coord::Task<bool> claim(coord::Stat stat);
+    // Whether the task had waited too long before the claim, by the clocks of the servers.
+    [[nodiscard]] bool is_stale() const { return is_stale_; }
     void abandon();
 
     void report() override;
@@ -49,6 +51,7 @@ private:
     std::uint64_t done_ = 0;
     bool is_writing_ = false;
     bool is_abandoned_ = false;
+    bool is_stale_ = false;
 };
 
 }  // namespace agent::jobs

@@ -31,6 +31,16 @@ TEST_F(TaskReporterTest, a_claim_whose_reply_was_lost_still_counts) {
     EXPECT_EQ(run(client.exists(task_path("a", 1))).value().version, 1);
 }
 
+TEST_F(TaskReporterTest, a_task_that_was_given_long_ago_is_stale) {
+    auto stat = create(task_path("a", 1), encode(given));
+    stat.mtime -= 601'000;
+    const auto claimed = std::make_shared<TaskReporter>(client, "a", 1, given);
+
+    ASSERT_TRUE(run(claimed->claim(stat)));
+
+    EXPECT_TRUE(claimed->is_stale());
+}
+
 TEST_F(TaskReporterTest, a_late_result_replaces_the_verdict_of_the_master) {
     const auto claimed = std::make_shared<TaskReporter>(client, "a", 1, given);
     ASSERT_TRUE(run(claimed->claim(create(task_path("a", 1), encode(given)))));
