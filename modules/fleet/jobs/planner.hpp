@@ -31,7 +31,8 @@ inline constexpr std::chrono::seconds absence_patience{10};
 inline constexpr std::chrono::minutes rest_max{10};
 // The core has lost the claims that were made after its snapshot.
 inline constexpr const char* not_continued_after_restore =
-    "not continued, because the core was restored or recovered after the job was ordered";
+    "not continued, because the core was restored or recovered; hosts that are not listed as done "
+    "may have run it all the same";
 inline constexpr std::size_t transactions_max = 256;  // of one plan
 inline constexpr std::chrono::hours sweep_every{1};
 inline constexpr std::size_t jobs_kept = 100;
