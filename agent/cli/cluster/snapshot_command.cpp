@@ -177,8 +177,8 @@ int restore(const Console& console, const SnapshotOptions& options) {
     console.out << core->path.string()
                 << ": restored the snapshot as a new cluster of one server.\n"
                    "If you only want to read this copy, leave the cluster's servers alone.\n"
-                   "If it is to replace the cluster's core, start the agent here, and then do "
-                   "this.\n"
+                   "If it is to replace the cluster's core, stop the agents of all other servers "
+                   "first.\nThen start the agent here, and do this.\n"
                 << others_start_again;
     return exit_ok;
 }
