@@ -117,6 +117,7 @@ struct Knowledge {
     // Returns the whole catalog, for parts that start to follow it now.
     std::function<catalog::Publication(catalog::Scope)> everything;
     std::shared_ptr<const catalog::Publication> restored = {};  // from the saved catalog; or null
+    std::shared_ptr<const catalog::Publication> restored_answers = {};  // as `answers` shows it
 
     [[nodiscard]] bool uses_other_server() const {
         return fallback != nullptr && fallback->is_away();

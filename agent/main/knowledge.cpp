@@ -147,11 +147,12 @@ void answer_from_file(const Identity& self, Knowledge& known) {
         coord::logger("agent").info("answering from the saved catalog services={} age_s={}",
                                     saved->services.size(),
                                     known.restored->age / std::chrono::seconds(1));
-        known.answers.take(known.restored);
+        if (saved->is_of_earlier_boot) known.answers.withhold_own_roles(*known.restored);
+        known.restored_answers = known.answers.take(known.restored);
         names = known.dynamic_names.restore(*saved);
         known.acl.restore(saved->acl);
     }
-    if (self.config.dns.enabled) self.process.faces.start_dns(known.restored, names);
+    if (self.config.dns.enabled) self.process.faces.start_dns(known.restored_answers, names);
     if (!saved) return;
     if (known.following != nullptr) known.following->restore(*saved, *known.restored);
     known.keeper.confirm();

@@ -306,9 +306,9 @@ void list_writers(const Groups& groups) {
 // DNS has the saved catalog already.
 void show_restored(const Groups& groups) {
     const auto& [self, known, own, outputs, duties, observation] = groups;
-    self.process.faces.restore_http(known.restored, known.acl.table());
-    outputs.sinks.publish(*known.restored);
-    outputs.redirector.publish(narrow(*known.restored, catalog::Scope::plain));
+    self.process.faces.restore_http(known.restored_answers, known.acl.table());
+    outputs.sinks.publish(*known.restored_answers);
+    outputs.redirector.publish(narrow(*known.restored_answers, catalog::Scope::plain));
     duties.journal.restored();
     const auto here = narrow(known.restored, catalog::Scope::home);
     self.core.publish(*here);

@@ -1,14 +1,19 @@
 #!/usr/bin/python3
 """A primary that was replaced while it was away does not get its tag back, although its check passes."""
 
+import contextlib
 import json
+import os
 import pathlib
 import signal
+import socket
 import tempfile
 import unittest
 
 import cases
-from roster import SHORT_SESSION, Agent, pause, wait_until
+from roster import SHORT_SESSION, Agent, free_port, pause, wait_until
+
+ADDRESSES = {"old": "127.0.0.2", "new": "127.0.0.3"}
 
 
 class ReturningPrimary(unittest.TestCase):
@@ -21,14 +26,17 @@ class ReturningPrimary(unittest.TestCase):
         for name in ("old", "new"):
             self.start(name)
 
+    def make(self, name, **options):
+        return Agent("--node", name, data_dir=self.folder / name, connect=self.core.coord, session_timeout=SHORT_SESSION, **options)
+
     def start(self, name):
-        self.hosts[name] = self.enterContext(Agent("--node", name, data_dir=self.folder / name, connect=self.core.coord, session_timeout=SHORT_SESSION))
+        self.hosts[name] = self.enterContext(self.make(name))
 
     def register(self, **primaries):
         for name, is_primary in primaries.items():
             check = {"CheckID": "role", "TTL": "1h", "Tag": "primary", "Status": "passing" if is_primary else "critical"}
             checks = [check, {"CheckID": "up", "TTL": "1h", "Status": "passing"}]
-            self.hosts[name].put("/v1/agent/service/register", {"Name": "db", "ID": name, "Checks": checks})
+            self.hosts[name].put("/v1/agent/service/register", {"Name": "db", "ID": name, "Address": ADDRESSES[name], "Checks": checks})
         self.expect(**primaries)
 
     def report(self, name, result, check="role"):
@@ -77,6 +85,36 @@ class ReturningPrimary(unittest.TestCase):
         # The journal has every change of the catalog.
         entries = self.core.get("/v1/roster/journal?name=db").json()
         self.assertEqual([entry for entry in entries if "primary" in json.dumps(entry) and entry["Instance"] == "old"], [])
+
+    def test_after_a_boot_not_even_its_own_first_answers_name_it(self):
+        catalog, roles = self.folder / "old/catalog", self.folder / "old/roles.json"
+
+        def power_off(agent):
+            wait_until("the catalog is saved", lambda: catalog.exists() and ADDRESSES["old"].encode() in catalog.read_bytes(), 60)
+            wait_until("its boot is noted", lambda: os.listxattr(catalog))
+            agent.kill()
+            boot = pathlib.Path("/proc/sys/kernel/random/boot_id").read_bytes().strip()
+            os.setxattr(catalog, "user.roster.written", os.getxattr(catalog, "user.roster.written").replace(boot, b"earlier"))
+            roles.write_bytes(roles.read_bytes().replace(boot, b"earlier"))
+
+        self.fail_over(power_off)
+        port = free_port()
+        client = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        client.settimeout(0.002)
+        query = bytes([0, 1, 0, 0, 0, 1]) + bytes(6) + b"\7primary\2db\7service\6roster\10internal\0\0\1\0\1"
+        named = set()
+
+        def ask():
+            client.sendto(query, ("127.0.0.1", port))
+            with contextlib.suppress(TimeoutError):
+                reply = client.recv(512)
+                named.update(name for name, address in ADDRESSES.items() if socket.inet_aton(address) in reply)
+            return "new" in named
+
+        self.addCleanup(self.make("old", dns_listen=f"127.0.0.1:{port}").start(wait=False).stop)
+        wait_until("it names its successor", ask, 30, every=0.001)
+
+        self.assertEqual(named, {"new"})
 
     def test_the_same_holds_after_a_pause_of_its_host(self):
         self.fail_over(lambda agent: pause(agent.process))

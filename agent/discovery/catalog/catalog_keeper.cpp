@@ -68,7 +68,8 @@ SavedCatalog CatalogKeeper::with_age(SavedCatalog catalog) const {
     const auto now = host::time_to_save(options_.clocks);
     const host::SavedTime saved{catalog.saved_ms, host::last_written(reading_).stamp};
     catalog.age_min = catalog.likely_age = saved.age_at(now);
-    if (saved.is_of_earlier_boot(now))
+    catalog.is_of_earlier_boot = saved.is_of_earlier_boot(now);
+    if (catalog.is_of_earlier_boot)
         catalog.likely_age = std::max(catalog.age_min, host::SavedTime{saved.day_ms}.age_at(now));
     return catalog;
 }

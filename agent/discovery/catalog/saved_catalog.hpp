@@ -37,10 +37,11 @@ struct SavedCatalog {
     std::shared_ptr<const sites::Sites> sites = {};
     std::vector<std::shared_ptr<const ServiceView>> remote = {};  // whole views, by name
     std::shared_ptr<const NameList> remote_directory = {};        // as `directory`
-    // CatalogKeeper sets these when it loads the file. They differ only after a boot, when the time
-    // of day gives the likely age.
+    // CatalogKeeper sets these when it loads the file. The ages differ only after a boot, when the
+    // time of day gives the likely age.
     std::chrono::milliseconds age_min{0};
     std::chrono::milliseconds likely_age{0};
+    bool is_of_earlier_boot = false;
 };
 
 // Returns these services and nodes, and the nodes of their instances. Held instances look as if they

@@ -204,6 +204,18 @@ void LocalAnswers::set_own(const std::string& service,
     changed_.insert(service);
 }
 
+// The saved catalog does not say which tags a check has given.
+void LocalAnswers::withhold_own_roles(const catalog::Publication& everything) {
+    for (const auto& [none, service] : everything.services) {
+        for (auto instance : service->instances.on_node(rules_.node)) {
+            auto record = instance.record.unpack();
+            if (record.external || std::erase_if(record.service.tags, is_role) == 0) continue;
+            instance.replace(record);
+            set_own(service->name, record.service.id, std::move(instance));
+        }
+    }
+}
+
 bool LocalAnswers::differs(const std::string& service, const std::string& id) const {
     const auto own = own_.find(service);
     return own != own_.end() && own->second.contains(id);

@@ -49,11 +49,14 @@ public:
     void set_own(const std::string& service,
                  const std::string& id,
                  std::optional<catalog::InstanceView> instance);
+    // For the saved catalog after a boot, until the registrar can tell: this host's instances lack
+    // their roles.
+    void withhold_own_roles(const catalog::Publication& everything);
     // Whether the catalog has not caught up with this instance.
     [[nodiscard]] bool differs(const std::string& service, const std::string& id) const;
     void set_unreachable(const Unreachable& unreachable);
     void clear();
-    // Returns what these three have changed; null if that is nothing.
+    // Returns what these functions have changed; null if that is nothing.
     Shown take_changes();
 
     [[nodiscard]] bool shows_catalog() const { return shown_.empty(); }

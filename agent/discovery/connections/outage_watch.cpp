@@ -27,9 +27,12 @@ OutageWatch::OutageWatch(boost::asio::io_context& io, OutageOptions options)
       loop_(io, "core outage", {.pace = corrections_pace}, [this] { step(); }) {}
 
 void OutageWatch::start() {
-    // The saved catalog must not give new clients to an instance that is drained, or has lost a tag.
-    if (!has_core_ && has_unpublished_loss()) since_ -= core_is_away_after;
     loop_.start();
+    // The saved catalog must not give new clients to an instance that is drained, or has lost a tag.
+    // Its roles may be withheld already, and now the registrar decides about them.
+    if (has_core_ || (options_.answers.shows_catalog() && !has_unpublished_loss())) return;
+    since_ -= core_is_away_after;
+    step();
 }
 
 bool OutageWatch::has_unpublished_loss() const {
