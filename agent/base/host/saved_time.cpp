@@ -1,5 +1,7 @@
 #include "agent/base/host/saved_time.hpp"
 
+#include "agent/base/net/decimal.hpp"
+
 #include <algorithm>
 #include <array>
 #include <string>
@@ -12,9 +14,11 @@ namespace {
 
 constexpr const char* attribute = "user.roster.written";
 
-// The attribute begins with the time of the file, so a later write without a stamp invalidates it.
-std::string prefix_for(const struct ::stat& file) {
-    return std::to_string(file.st_mtim.tv_sec) + "." + std::to_string(file.st_mtim.tv_nsec) + " ";
+// Returns 0 if the file is missing.
+std::int64_t modified_ms(const std::filesystem::path& file) {
+    struct ::stat found {};
+    if (::stat(file.c_str(), &found) != 0) return 0;
+    return 1000 * found.st_mtim.tv_sec + found.st_mtim.tv_nsec / 1'000'000;
 }
 
 }  // namespace
@@ -31,22 +35,24 @@ std::chrono::milliseconds SavedTime::age_at(const SavedTime& now) const {
 
 SavedTime time_to_save(const Clocks& clocks) { return {clocks.wall_ms(), boot_stamp(clocks)}; }
 
+// The attribute begins with the time of the file, so a later write without a stamp invalidates it.
 void stamp_file(const std::filesystem::path& file, const BootStamp& now) {
-    struct ::stat found {};
-    if (::stat(file.c_str(), &found) != 0) return;
-    const auto value = prefix_for(found) + to_string(now);
+    const auto value = std::to_string(modified_ms(file)) + " " + to_string(now);
     ::setxattr(file.c_str(), attribute, value.data(), value.size(), 0);
 }
 
 SavedTime last_written(const std::filesystem::path& file) {
-    struct ::stat found {};
-    if (::stat(file.c_str(), &found) != 0) return {};
-    SavedTime written{1000 * found.st_mtim.tv_sec + found.st_mtim.tv_nsec / 1'000'000};
+    SavedTime written{modified_ms(file)};
     std::array<char, 128> buffer{};
     ::getxattr(file.c_str(), attribute, buffer.data(), buffer.size() - 1);
     const std::string_view value(buffer.data());
-    if (const auto prefix = prefix_for(found); value.starts_with(prefix))
-        written.stamp = parse_boot_stamp(value.substr(prefix.size()));
+    const auto space = value.find(' ');
+    const auto stamped_ms = net::parse_decimal(value.substr(0, space));
+    if (!stamped_ms || *stamped_ms > written.day_ms ||
+        *stamped_ms <= written.day_ms - stamp_covers.count())
+        return written;
+    written.stamp = parse_boot_stamp(value.substr(space + 1));
+    written.stamp.time += std::chrono::milliseconds(written.day_ms - *stamped_ms);
     return written;
 }
 

@@ -27,6 +27,9 @@ struct SavedTime {
 
 SavedTime time_to_save(const Clocks& clocks = linux_clocks());
 
+// A stamp also dates the writes that follow it within this time, so a busy file needs few stamps.
+inline constexpr std::chrono::milliseconds stamp_covers{1000};
+
 // Notes in an extended attribute that the file has just been written.
 void stamp_file(const std::filesystem::path& file, const BootStamp& now);
 // Returns when the file was last written. A missing file was written in 1970.

@@ -1,5 +1,6 @@
 #include "agent/discovery/registry/local_services_file.hpp"
 
+#include "agent/base/host/saved_time.hpp"
 #include "agent/base/model/json_writer.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/executor.hpp"
@@ -98,6 +99,7 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     [[nodiscard]] std::string text() const;
     void replace();
     void put_in_place(Written next);
+    void renew_stamp();
     void complain();
     void start_syncing();
     coord::Task<void> sync_loop();
@@ -106,7 +108,8 @@ struct RegistrationsFile::State : std::enable_shared_from_this<RegistrationsFile
     asio::io_context& io;
     std::filesystem::path path;
     Everything everything;
-    std::function<void()> written;
+    std::function<void()> stamp;
+    std::chrono::steady_clock::time_point stamped_at;
     std::shared_ptr<coord::File> file;  // a sync may outlast its replacement; null: none yet
     coord::Error failed;                // of the last write; a later line rewrites the file
     std::chrono::steady_clock::time_point failed_at;
@@ -161,7 +164,7 @@ void RegistrationsFile::State::append(const std::string& lines) {
     }
     failed = attempt([&] { file->write_at(bytes, lines); });
     bytes += lines.size();
-    written();
+    if (std::chrono::steady_clock::now() - stamped_at >= host::stamp_covers / 2) renew_stamp();
     if (failed) complain();
     is_wasteful = !added && bytes > 2 * bytes_replaced + waste_bytes_min;
     if (is_wasteful) start_syncing();
@@ -187,7 +190,12 @@ void RegistrationsFile::State::put_in_place(Written next) {
     fault.clear();
     file = std::move(next.file);
     bytes = bytes_replaced = next.bytes;
-    written();
+    renew_stamp();
+}
+
+void RegistrationsFile::State::renew_stamp() {
+    stamped_at = std::chrono::steady_clock::now();
+    stamp();
 }
 
 void RegistrationsFile::State::complain() {
@@ -242,9 +250,9 @@ RegistrationsFile::RegistrationsFile(asio::io_context& io,
                                      host::Threads& threads,
                                      std::filesystem::path path,
                                      Everything everything,
-                                     std::function<void()> written)
+                                     std::function<void()> stamp)
     : state_(std::make_shared<State>(io, threads, std::move(path), std::move(everything))) {
-    state_->written = std::move(written);
+    state_->stamp = std::move(stamp);
 }
 
 // A pending fdatasync completes on `io`, which still exists.

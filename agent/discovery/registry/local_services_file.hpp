@@ -46,14 +46,14 @@ public:
     // Passes every current line to `write`, to rewrite the file.
     using Everything = std::function<void(const Write& write)>;
 
-    // With an empty path nothing is stored, and everything succeeds. `written` is called after each
-    // write.
+    // With an empty path nothing is stored, and everything succeeds. `stamp` is called after a write
+    // that the last stamp does not cover: see host::stamp_file().
     RegistrationsFile(
         boost::asio::io_context& io,
         host::Threads& threads,
         std::filesystem::path path,
         Everything everything,
-        std::function<void()> written = [] {});
+        std::function<void()> stamp = [] {});
     ~RegistrationsFile();
     RegistrationsFile(const RegistrationsFile&) = delete;
     RegistrationsFile& operator=(const RegistrationsFile&) = delete;

@@ -13,6 +13,7 @@ namespace agent::host {
 namespace {
 
 using std::chrono_literals::operator""h;
+using std::chrono_literals::operator""ms;
 using std::chrono_literals::operator""s;
 
 class SavedTimeTest : public testing::Test {
@@ -44,6 +45,16 @@ TEST_F(SavedTimeTest, a_file_of_an_earlier_boot_is_as_old_as_this_boot) {
     clocks.running = 60s;
 
     EXPECT_EQ(age(), 60s);
+}
+
+TEST_F(SavedTimeTest, a_stamp_dates_the_writes_of_the_next_second_and_no_later_ones) {
+    const auto stamped = std::filesystem::last_write_time(file);
+    clocks.running += 7s;
+
+    std::filesystem::last_write_time(file, stamped + 400ms);
+    EXPECT_EQ(age(), 6600ms);
+    std::filesystem::last_write_time(file, stamped + stamp_covers);
+    EXPECT_EQ(last_written(file).stamp, BootStamp());
 }
 
 TEST_F(SavedTimeTest, a_file_that_somebody_else_has_changed_is_aged_by_the_time_of_day) {
