@@ -138,12 +138,12 @@ State InstanceView::state() const {
     return is_held() ? State::held : static_cast<State>(health());
 }
 
-bool in_order(const InstanceView& a, const InstanceView& b) {
+std::strong_ordering compare(const InstanceView& a, const InstanceView& b) {
     const auto order_of = [](const InstanceView& instance) {
         const auto& record = instance.record;
         return std::tuple(instance.is_held(), record.node(), record.id(), record.znode());
     };
-    return order_of(a) < order_of(b);
+    return order_of(a) <=> order_of(b);
 }
 
 std::string_view InstanceView::address() const {

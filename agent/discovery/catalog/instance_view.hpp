@@ -11,6 +11,7 @@
 #include "agent/base/model/service.hpp"
 
 #include <array>
+#include <compare>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -146,7 +147,10 @@ LanAddresses lan_addresses(const InstanceView& instance);
 // or of an SRV record, so such an instance has its node's addresses.
 bool has_short_name_of_node(const InstanceView& instance);
 
-// Whether `a` stands before `b` in a service's instances.
-bool in_order(const InstanceView& a, const InstanceView& b);
+// The order of a service's instances, and whether `a` stands before `b` in it.
+std::strong_ordering compare(const InstanceView& a, const InstanceView& b);
+inline bool in_order(const InstanceView& a, const InstanceView& b) {
+    return std::is_lt(compare(a, b));
+}
 
 }  // namespace agent::catalog

@@ -125,9 +125,9 @@ std::vector<Instances::Change> Instances::changes_since(const Instances& before)
         } else if (is_equal(*was, *is)) {
             ++was;
             ++is;
-        } else if (in_order(*was, *is)) {
+        } else if (const auto order = compare(*was, *is); std::is_lt(order)) {
             changes.push_back({.before = &*was++});
-        } else if (in_order(*is, *was)) {
+        } else if (std::is_gt(order)) {
             changes.push_back({.after = &*is++});
         } else {
             changes.push_back({&*was++, &*is++});
