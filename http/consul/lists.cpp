@@ -464,20 +464,16 @@ fetch_names(Api& api, std::shared_ptr<const CatalogList> list, std::string site)
 // Such a gateway reads all services each time, so it is woken at most once a second. Its last reply
 // was before this request, and before the change.
 coord::Task<Response>
-read_names(Api& api, const Request& request, std::shared_ptr<const CatalogList> list) {
+await_names(Api& api, const Request& request, ReadOptions options, Query query) {
     using Clock = std::chrono::steady_clock;
     constexpr std::chrono::seconds between_replies{1};
-    Query query{list->key()};
-    query.fetch = [&api, list, site = request.site] { return fetch_names(api, list, site); };
-    auto options = list->options();
     const auto asked_at = Clock::now();
     auto response = co_await read(api, request, options, query);
     const auto changed_at = api.catalog.last_registration(request.site).at;
     const auto due =
         std::min(std::min(asked_at, changed_at) + between_replies, asked_at + options.wait);
     const auto pause = std::chrono::ceil<std::chrono::milliseconds>(due - Clock::now());
-    if (options.index == 0 || response.status != 200 || pause.count() <= 0 || api.queries.full())
-        co_return response;
+    if (response.status != 200 || pause.count() <= 0 || api.queries.full()) co_return response;
     response = {};  // Keeps a parked query small.
     const std::string none;
     co_await api.queries.park_until_touched(none, pause, request.on_hangup);
@@ -533,9 +529,14 @@ coord::Task<Response> read_list(Api& api, const Request& request, Listed what) {
         co_await admit_writer(api, request, std::get<Selection>(selection));
     const auto list = std::make_shared<const CatalogList>(
         api, request, what, std::move(std::get<Selection>(selection)));
-    if (what == Listed::service_names) co_return co_await read_names(api, request, list);
     Query query{list->key()};
-    query.fetch = [&lists = api.lists, list] { return lists.fetch(list); };
+    if (what != Listed::service_names) {
+        query.fetch = [&lists = api.lists, list] { return lists.fetch(list); };
+    } else {
+        query.fetch = [&api, list, site = request.site] { return fetch_names(api, list, site); };
+        if (list->options().index != 0)
+            co_return co_await await_names(api, request, list->options(), std::move(query));
+    }
     co_return co_await read(api, request, list->options(), std::move(query));
 }
 
