@@ -7,6 +7,7 @@
 #include "agent/base/model/problem.hpp"
 #include "agent/discovery/catalog/remote_tree.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/registry/registrar.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/reporter.hpp"
 #include "modules/list.hpp"
@@ -129,6 +130,9 @@ TEST_F(WholeAgents, an_instance_leaves_the_other_hosts_answers_while_its_port_is
     start(one, web);
     start(two);
     ASSERT_TRUE(run_until([&] { return two.count_serving("web") == 1; }));
+    // Only a port that was seen open can close.
+    ASSERT_TRUE(
+        run_until([&] { return one.faces.registrar->services().at("web").seen_port.was_open; }));
 
     one.host.ports.clear();
     ASSERT_TRUE(run_until([&] { return two.count_serving("web") == 0; }));

@@ -179,6 +179,7 @@ public:
 
     std::map<std::string, std::shared_ptr<const catalog::ServiceView>> services;
     Problems problems_of_host;
+    const registry::Registrar* registrar = nullptr;
 
 private:
     void open_dns(extension::Parts& /*parts*/, dns::ServerOptions /*options*/) override {}
@@ -187,7 +188,9 @@ private:
     }
     void open_http(extension::Parts& /*parts*/,
                    http::ServerOptions /*options*/,
-                   http::AgentParts /*behind*/) override {}
+                   http::AgentParts behind) override {
+        registrar = &behind.stores.registrar;
+    }
     void restore_http(const Shown& /*restored*/,
                       const std::shared_ptr<const rights::AclTable>& /*tokens*/) override {}
     void add_to(extension::Parts& parts, extension::Parts::Catalog catalog) override {
