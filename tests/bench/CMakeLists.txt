@@ -1,7 +1,6 @@
 # Benchmarks: the target `benchmarks` builds them. The tests below only check that they run.
-if(NOT CMAKE_CXX_FLAGS MATCHES "--coverage|-fsanitize=")  # Those builds measure nothing, and GCC 12 crashes with the first.
-  add_compile_options(-O2)
-endif()
+# A debug build measures nothing, and GCC 12 crashes if its precompiled header meets -O2.
+add_compile_options($<$<NOT:$<CONFIG:Debug>>:-O2>)
 add_custom_target(benchmarks)
 add_dependencies(all_tests benchmarks)
 
