@@ -26,8 +26,8 @@ class ReturningPrimary(unittest.TestCase):
         for name in ("old", "new"):
             self.start(name)
 
-    def make(self, name, **options):
-        return Agent("--node", name, data_dir=self.folder / name, connect=self.core.coord, session_timeout=SHORT_SESSION, **options)
+    def make(self, name, session_timeout=SHORT_SESSION, **options):
+        return Agent("--node", name, data_dir=self.folder / name, connect=self.core.coord, session_timeout=session_timeout, **options)
 
     def start(self, name):
         self.hosts[name] = self.enterContext(self.make(name))
@@ -63,7 +63,7 @@ class ReturningPrimary(unittest.TestCase):
 
     def fail_over(self, end=Agent.kill):
         self.register(old=True, new=False)
-        self.await_saved("old")
+        self.await_saved("old", replicas=["new@new"])
         end(self.hosts["old"])
         self.expect(new=False)
         self.report("new", "pass")
@@ -115,6 +115,18 @@ class ReturningPrimary(unittest.TestCase):
         wait_until("it names its successor", ask, 30, every=0.001)
 
         self.assertEqual(named, {"new"})
+
+    def test_it_waits_for_a_successor_whose_agent_returns_later_than_its_own(self):
+        self.fail_over()
+        self.await_saved("new")
+        pause(self.hosts["new"].process)
+        self.expect()
+
+        self.hosts["old"] = self.enterContext(self.make("old", session_timeout="40s"))
+        self.expect(old=False)
+        self.hosts["new"].process.send_signal(signal.SIGCONT)
+
+        self.expect_withheld()
 
     def test_the_same_holds_after_a_pause_of_its_host(self):
         self.fail_over(lambda agent: pause(agent.process))

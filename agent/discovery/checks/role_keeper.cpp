@@ -139,7 +139,9 @@ bool RoleKeeper::review(Kept& role, Time now) {
     if (written == CatalogIndex() && (is_returning || role.is_withheld)) return true;
     if (is_returning && written == role.seen_before) return role.is_withheld || waits;
     const auto all = catalog::unite(options_.catalog.find_spellings(record.service));
-    verdict::review(role, instances_of(all.get()), registrar_.node().name, boot_and_session_, now);
+    const auto& instances = instances_of(all.get());
+    if (is_returning && waits && verdict::awaits_replica(record, instances)) return true;
+    verdict::review(role, instances, registrar_.node().name, boot_and_session_, now);
     if (role.settles_at) reviewing_.wake_at(*role.settles_at);
     return role.is_withheld || (waits && !record.successor.empty() && record.held_in.empty());
 }

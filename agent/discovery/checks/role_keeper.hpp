@@ -5,8 +5,8 @@
 // Read by: Registrar, which leaves the tag out; `roster status`.
 // Thread:  agent. The file is written on the disk thread.
 // Holds:   after a boot, and in a new session, a former holder lacks its role until the catalog shows
-//          what has happened meanwhile, but at most for a session timeout. One that was replaced waits
-//          that long in any case, because its successor may be returning as well.
+//          what has happened meanwhile and has its replicas, but at most for a session timeout. One
+//          that was replaced waits that long in any case, because its successor may be returning too.
 // Fails:   a file that cannot be read or written is a problem. A failed write is retried.
 
 #include "agent/base/model/problem.hpp"

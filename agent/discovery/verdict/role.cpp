@@ -15,7 +15,7 @@ namespace {
 
 using catalog::InstanceView;
 
-constexpr std::size_t stale_max = 64;  // former primaries that one role remembers
+constexpr std::size_t remembered_max = 64;  // former primaries of one role, and its replicas
 
 // Whether its checks give it the tag, which it lacks.
 bool is_waiting(const InstanceView& instance, const std::string& tag) {
@@ -32,6 +32,7 @@ struct Holders {
     const InstanceView* other = nullptr;    // with the tag, and not stale
     const InstanceView* serving = nullptr;  // the same, and healthy
     std::vector<std::string> stale;
+    std::vector<std::string> replicas;
     bool is_other_first = false;  // it waits for the tag, and stands before `own`
     bool is_successor_healthy = false;
 
@@ -41,6 +42,8 @@ struct Holders {
         if (is_waiting(instance, role.tag)) {
             stale.emplace_back(name);
             is_other_first = is_other_first || own == nullptr;
+        } else if (!has_tag(instance, role.tag)) {
+            replicas.emplace_back(name);
         }
         if (!has_tag(instance, role.tag)) return;
         if (std::ranges::count(role.stale, name) > 0) {
@@ -60,7 +63,8 @@ Holders find_holders(const RoleRecord& role, const catalog::Instances& all, std:
         else if (!instance.is_held())
             holders.own = &instance;
     }
-    holders.stale.resize(std::min(holders.stale.size(), stale_max));
+    for (auto* names : {&holders.stale, &holders.replicas})
+        names->resize(std::min(names->size(), remembered_max));
     return holders;
 }
 
@@ -106,6 +110,14 @@ void review_replaced(Role& role, const Holders& holders, Role::Time now) {
 
 }  // namespace
 
+bool awaits_replica(const RoleRecord& role, const catalog::Instances& instances) {
+    const auto is_back = [&](const InstanceView& instance) {
+        return std::ranges::count(role.replicas, instance.record.znode()) > 0 &&
+               !instance.is_held() && !is_waiting(instance, role.tag);
+    };
+    return std::cmp_less(std::ranges::count_if(instances, is_back), role.replicas.size());
+}
+
 void review(Role& role,
             const catalog::Instances& instances,
             std::string_view node,
@@ -121,12 +133,14 @@ void review(Role& role,
             record.successor = holders.other->record.znode();
         record.held_in.clear();
         record.stale.clear();
+        record.replicas.clear();
     }
     if (!record.successor.empty()) review_replaced(role, holders, now);
     if (role.settles_at && now >= *role.settles_at)
         role = {{record.service, record.id, record.tag}};
     if (holders.other == nullptr && holders.own != nullptr && has_tag(*holders.own, record.tag)) {
         record.held_in = boot_and_session;
+        record.replicas = holders.replicas;
         // A successor waits for a moment as well, when it returns or is promoted, and is not stale.
         if (record.successor.empty() && holders.own->is_healthy()) record.stale = holders.stale;
     }

@@ -37,7 +37,8 @@ struct RoleRecord {
     std::string held_in = {};
     // Instances that were waiting for the tag then, so they had been replaced earlier. They only stand in.
     std::vector<std::string> stale = {};
-    std::string successor = {};  // the instance that has replaced it; empty: none has
+    std::vector<std::string> replicas = {};  // the instances that did not claim the tag then
+    std::string successor = {};              // the instance that has replaced it; empty: none has
 
     [[nodiscard]] bool is_blank() const { return held_in.empty() && successor.empty(); }
     bool operator==(const RoleRecord&) const = default;
@@ -50,6 +51,7 @@ constexpr auto fields_of(const RoleRecord*) {
         Field{&RoleRecord::tag, {.znode = "tag"}},
         Field{&RoleRecord::held_in, {.znode = "heldIn"}},
         Field{&RoleRecord::stale, {.znode = "stale"}},
+        Field{&RoleRecord::replicas, {.znode = "replicas"}},
         Field{&RoleRecord::successor, {.znode = "successor"}},
     };
 }
@@ -67,6 +69,10 @@ struct Role {
     std::optional<Time> promoted_at = {};  // when such a replica has claimed the role
     std::optional<Time> settles_at = {};
 };
+
+// Whether one of the replicas is absent, or waits for the tag. It may have been promoted while the
+// holder was away, and its agent may be returning too.
+bool awaits_replica(const RoleRecord& role, const catalog::Instances& instances);
 
 // Updates the role by a current view of its service.
 void review(Role& role,

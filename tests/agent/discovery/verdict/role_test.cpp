@@ -68,6 +68,19 @@ TEST_F(RoleTest, is_replaced_while_its_program_still_starts) {
     EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
 }
 
+TEST_F(RoleTest, awaits_a_replica_that_is_absent_or_claims_the_role) {
+    see({{"a", Is::waiting}, {"b", Is::primary}, {"c", Is::replica}});
+    const auto awaits = [this](const On& other) {
+        return awaits_replica(role.record,
+                              std::vector{make_instance({"b", Is::waiting}), make_instance(other)});
+    };
+
+    EXPECT_TRUE(awaits({"d", Is::replica}));
+    EXPECT_TRUE(awaits({"c", Is::waiting}));
+    EXPECT_FALSE(awaits({"c", Is::replica}));
+    EXPECT_FALSE(awaits({"c", Is::primary}));
+}
+
 TEST_F(RoleTest, is_replaced_while_it_is_not_registered) {
     see({{"b", Is::primary}, {"c", Is::replica}});
     EXPECT_TRUE(see({{"c", Is::primary}}));
