@@ -51,6 +51,11 @@ Health found_health(const Check& check) {
     return check.status.output.starts_with(tag_is_given) ? Health::passing : Health::critical;
 }
 
+bool gives_tag(const CheckStatus& status, std::string_view tag) {
+    const std::string_view output = status.output;
+    return output.substr(0, output.find(':')) == fmt::format("{} {}", tag_is_given, tag);
+}
+
 bool is_role(std::string_view tag) {
     const auto word = fold_case(tag);
     return word == "primary" || word == "master" || word == "leader";

@@ -26,6 +26,9 @@ bool would_flip(const Check& check, Health result);
 CheckStatus found_status(const Check& check);
 Health found_health(const Check& check);
 
+// For the saved catalog, which lacks the tags of checks: whether this status gives that tag.
+bool gives_tag(const CheckStatus& status, std::string_view tag);
+
 // Whether exactly one instance of a service should have this tag: primary, master or leader.
 bool is_role(std::string_view tag);
 

@@ -204,12 +204,17 @@ void LocalAnswers::set_own(const std::string& service,
     changed_.insert(service);
 }
 
-// The saved catalog does not say which tags a check has given.
 void LocalAnswers::withhold_own_roles(const catalog::Publication& everything) {
     for (const auto& [none, service] : everything.services) {
         for (auto instance : service->instances.on_node(rules_.node)) {
             auto record = instance.record.unpack();
-            if (record.external || std::erase_if(record.service.tags, is_role) == 0) continue;
+            const auto is_of_check = [&](const std::string& tag) {
+                const auto gives_it = [&](const Check& check) {
+                    return gives_tag(check.status, tag);
+                };
+                return is_role(tag) && std::ranges::any_of(record.checks, gives_it);
+            };
+            if (record.external || std::erase_if(record.service.tags, is_of_check) == 0) continue;
             instance.replace(record);
             set_own(service->name, record.service.id, std::move(instance));
         }

@@ -50,7 +50,7 @@ public:
                  const std::string& id,
                  std::optional<catalog::InstanceView> instance);
     // For the saved catalog after a boot, until the registrar can tell: this host's instances lack
-    // their roles.
+    // the roles that their checks gave them.
     void withhold_own_roles(const catalog::Publication& everything);
     // Whether the catalog has not caught up with this instance.
     [[nodiscard]] bool differs(const std::string& service, const std::string& id) const;

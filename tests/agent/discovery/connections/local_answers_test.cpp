@@ -1,5 +1,6 @@
 #include "agent/discovery/connections/local_answers.hpp"
 
+#include "agent/base/model/tag_check.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
@@ -62,6 +63,25 @@ protected:
     LocalAnswers answers{
         {"host1", {.minds_meta = true}, true, [this](const auto&) { return listed; }}};
 };
+
+TEST_F(LocalAnswersTest, after_a_boot_only_the_roles_of_checks_are_withheld) {
+    auto instances = support::make_service("web", {{own, "", 1}})->instances.to_vector();
+    auto record = instances.front().record.unpack();
+    record.service.tags = {"leader", "primary"};
+    CheckDefinition check;
+    check.tag = "primary";
+    record.checks = {{{}, shown_status(check, {Health::passing, "role: master"})}};
+    instances.front().replace(record);
+    list_view(
+        std::make_shared<const catalog::ServiceView>(catalog::ServiceView{"web", {}, instances}));
+    auto everything = support::publication(1);
+    everything.services.push_back({nullptr, listed});
+
+    answers.withhold_own_roles(everything);
+
+    EXPECT_EQ(answered({"primary"}), Ports());
+    EXPECT_EQ(answered({"leader"}), Ports{1});
+}
 
 TEST_F(LocalAnswersTest, own_instances_leave_and_come_back) {
     list(three());
