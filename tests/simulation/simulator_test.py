@@ -655,6 +655,35 @@ class Mended(unittest.TestCase):
             with self.subTest(seconds=seconds):
                 self.assert_script_holds(script, 30)
 
+    def test_the_drain_of_a_site_hides_neither_its_two_primaries_nor_a_failure_in_another_site(self):
+        async def drain_and_compare(turn, site, host, problem):
+            await asyncio.sleep(15)
+            site.is_drained = None
+            await site.hosts[0].roster("drain", "--site", "--force", "--wait", "0s")
+            await asyncio.sleep(10)
+            wrong = (await host.read("/v1/roster/overview"))["Wrong"]
+            turn.world.compare(f"whether status has {problem}", any(line.get("Problem") == problem for line in wrong), True)
+            await site.hosts[0].roster("undrain", "--site")
+
+        async def promote(turn):
+            replica = next(each for each in turn.world.instances if each.service == "db" and not each.is_primary)
+            with turn.world.fault("site", None):
+                replica.change(is_primary=True)
+                await drain_and_compare(turn, replica.host.site, replica.host, "role_unclear")
+                replica.change(is_primary=False)
+
+        async def hang(turn):
+            far = next(each for each in turn.world.instances if each.service == "far")
+            drained, asking = far.host.site.links
+            with turn.world.fault("site", None):
+                far.change(state="hung")
+                await drain_and_compare(turn, drained, asking.hosts[0], "no_site_left")
+                far.change(state="serving")
+
+        for script, count in (promote, 2), (hang, 3):
+            with self.subTest(script.__name__), mock.patch.dict(KINDS, script=script):
+                self.assert_holds(make(("script", 1, 40, 0), sites=((2, 1),) * count, features=["failover", "primary"]))
+
     def test_the_drain_of_a_site_keeps_its_length_when_the_clocks_step(self):
         async def script(turn):
             async def compare(is_drained):

@@ -191,7 +191,8 @@ void SiteLines::excuse_drained(Overview& of) const {
     for (auto& line : std::exchange(of.wrong, {})) {
         const auto moved = failovers_.all().find(AnyCase{line.name});
         if (line.subject != Subject::service || moved == failovers_.all().end() ||
-            moved->second.cause == Cause::dead || moved->second.is_home_in) {
+            moved->second.cause == Cause::dead || moved->second.is_home_in ||
+            line.problem == role_is_unclear) {
             of.wrong.push_back(std::move(line));
         } else if (line.problem.empty()) {
             --(line.level == Level::few ? of.few : of.trouble);
@@ -321,7 +322,15 @@ void SiteLines::add_unanswered(const FindService& find, Overview& to) const {
         auto line = find(rule.service);
         if (!line || !counts_on_other_sites(rule, *sites_)) continue;
         const auto others = find_other_sites(rule, *sites_);
-        const bool is_drained = std::ranges::any_of(others, &sites::Site::is_drained);
+        const auto whole = failovers_.find_whole(rule.service);
+        const auto has_failed = [&](const sites::Site* site) {
+            const auto* const part =
+                whole && whole->abroad ? whole->abroad->find(site->name) : nullptr;
+            return !site->is_drained() && part != nullptr &&
+                   std::ranges::any_of(part->instances, &catalog::InstanceView::is_failing);
+        };
+        const bool is_drained = std::ranges::any_of(others, &sites::Site::is_drained) &&
+                                std::ranges::none_of(others, has_failed);
         line->level = Level::down;
         line->why = "none of the sites in its failover rule has an instance in service";
         line->problem = "no_site_left";
