@@ -684,6 +684,11 @@ class Mended(unittest.TestCase):
             with self.subTest(script.__name__), mock.patch.dict(KINDS, script=script):
                 self.assert_holds(make(("script", 1, 40, 0), sites=((2, 1),) * count, features=["failover", "primary"]))
 
+    def test_the_drain_of_a_site_ends_on_time_if_it_is_ordered_twice_at_once(self):
+        with always("twice at once"):
+            for seed in range(4):
+                self.assert_holds(make(("drain_site_for_a_time", 1, 80, seed), sites=((3, 3), (3, 3)), features=["failover"], seed=seed))
+
     def test_the_drain_of_a_site_keeps_its_length_when_the_clocks_step(self):
         async def script(turn):
             async def compare(is_drained):

@@ -201,6 +201,9 @@ struct Site {
     // Of the own site: the transaction that last wrote /roster/sites/<name>/confirm. All linked
     // sites are then asked to confirm it.
     std::int64_t to_confirm = 0;
+    // The transaction that last wrote `drain`. An equal drain has a new deadline, which the master
+    // must begin.
+    std::int64_t drained_at = 0;
 
     [[nodiscard]] bool is_drained() const { return drain || record.is_draining; }
     bool operator==(const Site&) const = default;

@@ -19,6 +19,7 @@ Parsed<sites::Site> read_site(const std::string& path, const coord::CachedZnode&
         site.version = znode.stat.version;
     } else if (child == sites::drain_child) {
         site.drain = sites::decode_drain(znode.data).value.value_or(Drain());
+        site.drained_at = static_cast<std::int64_t>(znode.stat.mzxid);
     } else if (child == sites::confirm_child) {
         site.to_confirm = static_cast<std::int64_t>(znode.stat.mzxid);
     } else {
@@ -115,6 +116,7 @@ sites::Sites SiteCaches::collect_sites() const {
         if (site == sites.all.end()) continue;
         if (read->drain) site->drain = read->drain;
         site->to_confirm = std::max(site->to_confirm, read->to_confirm);
+        site->drained_at = std::max(site->drained_at, read->drained_at);
     }
     for (const auto& [name, rule] : rule_mirror_.entries()) sites.rules.push_back(*rule);
     std::ranges::sort(sites.rules, {}, &sites::FailoverRule::service);
