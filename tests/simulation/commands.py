@@ -66,9 +66,10 @@ async def read_key(host: Host, key: tuple[str, ...]) -> None:
         values = [base64.b64decode(json.loads(body)[0]["Value"]).decode() if status == 200 else None]
     elif kind == "expect":
         values = [next((row["Expected"] for row in json.loads(body) if row["Service"] == name), None)]
-    elif kind == "drain":  # It shows only while the instance is registered.
+    elif kind == "drain":  # It shows only while the instance is registered, and its own agent must publish it.
+        away = {each.id for each in world.instances if not truth.is_settled(each.host)}
         values = [any("drain" in check["CheckID"] or "maintenance" in check["CheckID"] for check in entry["Checks"])
-                  for entry in json.loads(body) if entry["Service"]["ID"] == name]
+                  for entry in json.loads(body) if entry["Service"]["ID"] == name and name not in away]
     elif kind == "vote":
         values = [server["Role"] == "voter" for server in json.loads(body)["Core"]["Servers"] if server["Node"] == name]
     elif kind == "link":
