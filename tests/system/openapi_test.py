@@ -213,6 +213,7 @@ class OneAgent(unittest.TestCase, Covering):
         wait_until("it is synced", lambda: api.send("GET", "ready?synced").status == 200)
         self.register("gone")
         self.register("web", Check={"TTL": "1h"})
+        self.agent.put("/v1/agent/check/fail/service:web?note=down")
         self.register("api")
         self.register("api", ID="api-2")
         api.expect(200, "PUT", "drain/api")
