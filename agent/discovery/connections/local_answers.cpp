@@ -7,6 +7,7 @@
 #include "agent/discovery/verdict/fallback.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <tuple>
 #include <vector>
@@ -63,6 +64,11 @@ InstanceView without_new_tags(InstanceView own, const InstanceView* listed, bool
     own.create_index = listed->create_index;
     own.modify_index = listed->modify_index;
     return own;
+}
+
+bool is_role_of_check(const std::vector<Check>& checks, const std::string& tag) {
+    const auto gives_it = [&](const Check& check) { return gives_tag(check.status, tag); };
+    return is_role(tag) && std::ranges::any_of(checks, gives_it);
 }
 
 auto seen_by_clients(const InstanceView& one) {
@@ -208,12 +214,7 @@ void LocalAnswers::withhold_own_roles(const catalog::Publication& everything) {
     for (const auto& [none, service] : everything.services) {
         for (auto instance : service->instances.on_node(rules_.node)) {
             auto record = instance.record.unpack();
-            const auto is_of_check = [&](const std::string& tag) {
-                const auto gives_it = [&](const Check& check) {
-                    return gives_tag(check.status, tag);
-                };
-                return is_role(tag) && std::ranges::any_of(record.checks, gives_it);
-            };
+            const auto is_of_check = std::bind_front(is_role_of_check, std::cref(record.checks));
             if (record.external || std::erase_if(record.service.tags, is_of_check) == 0) continue;
             instance.replace(record);
             set_own(service->name, record.service.id, std::move(instance));
