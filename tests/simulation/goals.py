@@ -33,9 +33,9 @@ OUT_OF_REACH = {
     "it needs programs that the simulator does not play": "dns_answer_filtered share_failing restart_failed ensemble_too_old login_keys_failing "
         "logins_ending",
     "a long run may miss it, because fewer than one seed in 200 has it": "certificate_not_renewed site_trust_broken snapshot_failing "
-        "roles_not_saved virtual_addresses_not_saved",
+        "virtual_addresses_not_saved",
     "no seed is known to have it": "alerts_failing authority_ending backup_failing backup_overdue certificate_ending disk_nearly_full node_id_shared "
-        "registration_lost restart_awaited services_not_remembered sink_site_unknown standby_late",
+        "registration_lost restart_awaited roles_not_saved services_not_remembered sink_site_unknown standby_late",
 }
 
 

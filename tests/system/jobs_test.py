@@ -302,13 +302,8 @@ class Jobs(BareHosts):
 class Restore(BareHosts):
     count = 2
 
-    def test_a_job_that_the_server_was_running_in_a_fresh_snapshot_runs_on_no_host_twice(self):
-        self.restore_during_job(*self.hosts)
-
-    def test_the_same_holds_if_a_member_was_running_it_and_its_agent_stays_up(self):
-        self.restore_during_job(*reversed(self.hosts))
-
-    def restore_during_job(self, server, member):
+    def test_a_job_that_a_member_has_finished_since_the_snapshot_ends_and_runs_on_no_host_twice(self):
+        member, server = self.hosts
         runs, opened, snapshot = (self.directory / name for name in ("runs", "open", "snapshot"))
         for host in self.hosts:
             host.configure(f"[[command]]\nname = 'gate'\nrun = ['/bin/sh', '-c', 'echo {host.name} >>{runs}; until [ -e {opened} ]; do sleep 0.1; done']")

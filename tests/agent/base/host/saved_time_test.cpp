@@ -8,6 +8,8 @@
 
 #include <chrono>
 #include <filesystem>
+#include <string>
+#include <sys/xattr.h>
 
 namespace agent::host {
 namespace {
@@ -55,6 +57,20 @@ TEST_F(SavedTimeTest, a_stamp_dates_the_writes_of_the_next_second_and_no_later_o
     EXPECT_EQ(age(), 6600ms);
     std::filesystem::last_write_time(file, stamped + stamp_covers);
     EXPECT_EQ(last_written(file).stamp, BootStamp());
+}
+
+TEST_F(SavedTimeTest, a_malformed_attribute_is_no_stamp) {
+    const auto modified = std::to_string(last_written(file).day_ms);
+    for (const auto& value : {std::string(),
+                              modified,
+                              modified + " ",
+                              modified + " 99999999999999999999@first",
+                              std::string("-9223372036854775808 1@first"),
+                              std::string(200, '1')}) {
+        ASSERT_EQ(::setxattr(file.c_str(), "user.roster.written", value.data(), value.size(), 0),
+                  0);
+        EXPECT_EQ(last_written(file).stamp, BootStamp()) << value;
+    }
 }
 
 TEST_F(SavedTimeTest, a_file_that_somebody_else_has_changed_is_aged_by_the_time_of_day) {
