@@ -166,7 +166,7 @@ class SameAnswers(Cluster):
 
         def read(agent, path):
             reply = agent.get(path)
-            return reply.status, re.sub(rb'"(Now|Since|Cached)Ms":\d+|\b(full|sparing)\b', b"", reply.body)
+            return reply.status, re.sub(rb'"(Now|Since|Until|Cached)Ms":\d+|\b(full|sparing)\b', b"", reply.body)
         for path in paths:
             with self.subTest(path):
                 try:  # Findings about the critical instance may arrive between two reads.

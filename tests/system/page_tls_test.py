@@ -65,10 +65,13 @@ def make_token(name, rules):
 class FromAnotherHost(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        for command in ("ip link add here type veth peer name there", "ip addr add 10.78.0.1/24 dev here", "ip link set here up",
+        # Chromium fails its requests when a link or an address changes. An IPv6 address would come seconds late.
+        for command in ("ip link add here type veth peer name there", "ip link set here addrgenmode none",
+                        "ip addr add 10.78.0.1/24 dev here", "ip link set here up",
                         "mkdir -p /run/netns", "ip netns add there", "ip link set there netns there",
                         f"ip -n there addr add {HOST}/24 dev there", "ip -n there link set there up", "ip -n there link set lo up"):
             run(*command.split())
+        wait_until("the link is up", lambda: "state UP" in run("ip", "link", "show", "here"))
         private_host.write_file(FOLDER / "roster.toml", CONFIG)
         make_certificate()
         cls.enterClassContext(Agent(config=FOLDER / "roster.toml", prefix=THERE))
