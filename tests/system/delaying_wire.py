@@ -1,10 +1,13 @@
 #!/usr/bin/python3
 """Connects two network interfaces and delays every frame.
 
-usage: delaying_wire.py INTERFACE INTERFACE SECONDS
+usage: delaying_wire.py INTERFACE INTERFACE SECONDS JITTER
+
+Each delay is up to JITTER seconds shorter or longer, at random. Frames keep their order.
 """
 
 import collections
+import random
 import select
 import socket
 import sys
@@ -34,15 +37,15 @@ def frames(source):
             yield frame
 
 
-def main(one, other, seconds):
+def main(one, other, seconds, jitter):
     ends = end(one), end(other)
     across = {ends[0]: ends[1], ends[1]: ends[0]}
-    under_way = collections.deque()  # All frames have the same delay, so this is a queue.
+    under_way = collections.deque()  # A frame that is due waits for those before it.
     while True:
         wait = max(0.0, under_way[0][0] - time.monotonic()) if under_way else None
         for source in select.select(ends, [], [], wait)[0]:
             for frame in frames(source):
-                under_way.append((time.monotonic() + seconds, across[source], frame))
+                under_way.append((time.monotonic() + seconds + random.uniform(-jitter, jitter), across[source], frame))
         while under_way and under_way[0][0] <= time.monotonic():
             _, target, frame = under_way.popleft()
             try:
@@ -52,4 +55,4 @@ def main(one, other, seconds):
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], sys.argv[2], float(sys.argv[3]))
+    main(sys.argv[1], sys.argv[2], float(sys.argv[3]), float(sys.argv[4]))

@@ -84,7 +84,7 @@ class Machine:
         """Drops this percentage of the packets to this machine at random."""
         self.rule(f"add rule inet faults in iifname eth0 numgen random mod 100 < {percent} drop")
 
-    def delay(self, seconds):
+    def delay(self, seconds, jitter=0.0):
         """Delays all packets from and to this machine. This is done in user space, because not every kernel has netem."""
         ends = f"wire{self.number}a", f"wire{self.number}b"
         run("ip", "link", "add", ends[0], "type", "veth", "peer", "name", ends[1])
@@ -92,7 +92,11 @@ class Machine:
         run("ip", "link", "set", self.port, "nomaster")
         run("ip", "link", "set", ends[1], "master", "switch", "up")
         program = pathlib.Path(__file__).with_name("delaying_wire.py")
-        self.wire = subprocess.Popen([sys.executable, program, self.port, ends[0], str(seconds)])
+        self.wire = subprocess.Popen([sys.executable, program, self.port, ends[0], str(seconds), str(jitter)])
+
+    def set_silent(self, is_silent: bool) -> None:
+        """The switch passes no frame from or to a silent machine, not even of ARP. All links stay up."""
+        run("bridge", "link", "set", "dev", self.port, "state", "0" if is_silent else "3")  # disabled, forwarding
 
     def heal(self):
         self.rule("flush chain inet faults in")

@@ -23,12 +23,12 @@ HERE = f"{machines.NETWORK}.254"  # Instances listen here, so a cut between host
 SESSION = 5  # seconds
 
 
-def ask(address, port, name, kind=33):
+def ask(address, port, name, kind=33, seconds=2 * PATIENCE):
     """Returns the ports in the SRV answer; None if no answer comes."""
     question = b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + struct.pack("!BHH", 0, kind, 1)
     query = struct.pack("!6H", 1, 0, 1, 0, 0, 0) + question
     try:
-        with socket.create_connection((address, port), 2 * PATIENCE) as connection, connection.makefile("rb") as stream:
+        with socket.create_connection((address, port), seconds) as connection, connection.makefile("rb") as stream:
             connection.sendall(struct.pack("!H", len(query)) + query)
             reply = stream.read(struct.unpack("!H", stream.read(2))[0])
     except (OSError, struct.error):
@@ -114,8 +114,8 @@ class Host:
         self.put("/v1/agent/service/register", {"Name": name, "ID": f"{name}-{port}", "Address": HERE, "Port": port, **fields})
         return port
 
-    def ports(self, name="web"):
-        return ask(self.address, 8600, f"{name}.service.{self.domain}")
+    def ports(self, name="web", seconds=2 * PATIENCE):
+        return ask(self.address, 8600, f"{name}.service.{self.domain}", seconds=seconds)
 
     def works(self):
         return self.request("PUT", "/v1/kv/works", b"").status == 200
@@ -141,6 +141,7 @@ class RosterHost(Host):
         servers = [host.address for host in self.fleet.servers]
         shared = self.fleet.folder
         cluster = f'servers = {json.dumps(servers)}\nsecret_file = "{shared}/secret"' if self.is_server else f'token_file = "{shared}/token"'
+        timing = f'coord.session_timeout = "{SESSION}s"' if self.fleet.is_hurried else ""
         (self.folder / "roster.toml").write_text(f"""
             node = "{self.name}"
             address = "{self.address}"
@@ -149,18 +150,18 @@ class RosterHost(Host):
             leave_on_terminate = false
             http.listen = ["{self.address}:8500"]
             dns.listen = ["{self.address}:8600"]
-            coord.session_timeout = "{SESSION}s"
+            {timing}
             {self.fleet.settings}
             {self.more}
             """ + (f"[cluster]\n{cluster}" if self.fleet.joins else ""))
 
     def command(self):
         self.configure()
-        return [BINARY, "agent", "--config", self.folder / "roster.toml"]
+        return [self.fleet.program or BINARY, "agent", "--config", self.folder / "roster.toml"]
 
     def roster(self, *words):
-        return subprocess.run(["ip", "netns", "exec", self.machine.namespace, BINARY, *map(str, words)], capture_output=True, text=True,
-                              timeout=60 * PATIENCE, env={**os.environ, "ROSTER_HTTP_ADDR": f"{self.address}:8500"})
+        return subprocess.run(["ip", "netns", "exec", self.machine.namespace, self.fleet.program or BINARY, *map(str, words)], capture_output=True,
+                              text=True, timeout=60 * PATIENCE, env={**os.environ, "ROSTER_HTTP_ADDR": f"{self.address}:8500"})
 
     def lines(self):
         """The lines of `roster status`, except for those of planned work."""
@@ -184,26 +185,32 @@ class ConsulHost(Host):
         config = {"node_name": self.name, "data_dir": str(self.folder / "data"), "bind_addr": self.address, "client_addr": self.address,
                   "disable_update_check": True, "disable_host_node_id": True, "leave_on_terminate": False, "retry_interval": "1s",
                   "retry_join": [host.address for host in self.fleet.servers], "limits": {"http_max_conns_per_client": 5000},
-                  "performance": {"raft_multiplier": 1}}
+                  "performance": {"raft_multiplier": 1} if self.fleet.is_hurried else {}}
         config |= {"server": True, "bootstrap_expect": self.fleet.founders} if self.is_server else {}
         (self.folder / "consul.json").write_text(json.dumps(config))
-        return [needs.unpacked("consul") / "bin/consul", "agent", "-config-file", self.folder / "consul.json"]
+        return [self.fleet.program or needs.unpacked("consul") / "bin/consul", "agent", "-config-file", self.folder / "consul.json"]
 
     def restore(self, file):
         self.put("/v1/snapshot", file.read_bytes())
 
 
 class Fleet(contextlib.ExitStack):
-    """Use it as a context manager, and call start(). `settings` are lines of roster.toml. `joins`: Roster's hosts use [cluster]."""
+    """Use it as a context manager, and call start(). `settings` are lines of roster.toml. `joins`: Roster's hosts use [cluster].
 
-    def __init__(self, kind, servers=1, agents=2, settings="", joins=True):
+    Without `is_hurried`, the product has its default timing. `program` replaces its binary. `on` are machines of the caller's switch.
+    """
+
+    def __init__(self, kind, servers=1, agents=2, settings="", joins=True, *, is_hurried=True, program=None, on=None):
         super().__init__()
         self.is_roster, self.settings, self.founders, self.joins = kind is RosterHost, settings, servers, joins
+        self.is_hurried, self.program = is_hurried, program
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="roster-replay-"))
         self.callback(shutil.rmtree, self.folder, ignore_errors=True)
-        switch = machines.Switch(servers + agents)
-        self.callback(switch.remove)
-        self.hosts = [kind(self, machine, machine.number <= servers) for machine in switch.machines]
+        if on is None:
+            switch = machines.Switch(servers + agents)
+            self.callback(switch.remove)
+            on = switch.machines
+        self.hosts = [kind(self, machine, place < servers) for place, machine in enumerate(on)]
         self.servers, self.agents = self.hosts[:servers], self.hosts[servers:]
         self.push(self.end)
         (self.folder / "secret").touch(0o600)
