@@ -173,11 +173,11 @@ void take_alternative_names(const X509* certificate, TlsPeer& peer) {
     }
 }
 
-}  // namespace
-
-std::string fingerprint(EVP_PKEY* key) {
+// `write` is one of OpenSSL's functions i2d_…().
+template <class Key>
+std::string hash_encoding(const Key* key, int (*write)(const Key*, unsigned char**)) {
     unsigned char* der = nullptr;
-    const int size = key == nullptr ? -1 : ::i2d_PUBKEY(key, &der);
+    const int size = key == nullptr ? -1 : write(key, &der);
     if (size < 0) return {};
     std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
     unsigned int hash_size = 0;
@@ -187,10 +187,19 @@ std::string fingerprint(EVP_PKEY* key) {
     return to_hex({reinterpret_cast<const char*>(hash.data()), hash_size});
 }
 
+// Encoding the decoded key would give the same bytes, for a sixth of a handshake's work.
+std::string fingerprint_key_of(const X509* certificate) {
+    return hash_encoding<X509_PUBKEY>(::X509_get_X509_PUBKEY(certificate), ::i2d_X509_PUBKEY);
+}
+
+}  // namespace
+
+std::string fingerprint(EVP_PKEY* key) { return hash_encoding<EVP_PKEY>(key, ::i2d_PUBKEY); }
+
 TlsPeer describe(const X509* certificate) {
     assert(certificate != nullptr);
     TlsPeer peer;
-    peer.key = fingerprint(::X509_get0_pubkey(certificate));
+    peer.key = fingerprint_key_of(certificate);
     peer.subject = format(::X509_get_subject_name(certificate));
     peer.common_name = common_name(::X509_get_subject_name(certificate));
     take_alternative_names(certificate, peer);
@@ -203,7 +212,7 @@ std::optional<TlsPeer> tls_peer(const SSL* session) {
     auto peer = describe(certificate);
     auto* const chain = ::SSL_get0_verified_chain(session);
     if (const int length = sk_X509_num(chain); length > 0)
-        peer.authority = fingerprint(::X509_get0_pubkey(sk_X509_value(chain, length - 1)));
+        peer.authority = fingerprint_key_of(sk_X509_value(chain, length - 1));
     return peer;
 }
 

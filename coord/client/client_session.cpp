@@ -297,6 +297,17 @@ void ClientSession::check_connection() {
     });
 }
 
+void ClientSession::watch_kernel_of_server() {
+    if (is_dialled_ || options_.kernel_silence_max.count() == 0) return;
+    const auto socket = [weak = std::weak_ptr(link_)] {
+        const auto link = weak.lock();
+        return link ? link->socket.native_handle() : -1;
+    };
+    keepalive_.add(socket, [this](const Keepalive& now) {
+        if (now.silence >= options_.kernel_silence_max) leave_if_silent({});
+    });
+}
+
 void ClientSession::leave_if_silent(std::chrono::milliseconds silence) {
     if (!hosts_.has_another()) return;
     if (state_ != SessionState::connected || Clock::now() < heard_ + silence) return;

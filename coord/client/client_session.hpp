@@ -13,6 +13,7 @@
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/fault.hpp"
+#include "coord/base/keepalive_watch.hpp"
 #include "coord/base/metrics.hpp"
 #include "coord/base/owner.hpp"
 #include "coord/base/result.hpp"
@@ -159,6 +160,7 @@ private:
 
     // Time.
     void check_connection();
+    void watch_kernel_of_server();
     void time_out_waiting();
 
     void report(SessionState state);
@@ -212,6 +214,8 @@ private:
     boost::asio::steady_timer watchdog_;
     boost::asio::steady_timer waiting_timer_;
     boost::asio::steady_timer pause_;
+    // An idle agent wakes at whole seconds anyway.
+    KeepaliveWatch keepalive_{io_, std::chrono::seconds(1), std::chrono::milliseconds(600)};
 
     // Deques, because a callback may add another one.
     std::deque<std::function<void(SessionState)>> state_callbacks_;

@@ -26,6 +26,14 @@ namespace asio = boost::asio;
 
 // If a server on this host refuses the connection, it is probably about to start, so retry often.
 constexpr std::chrono::milliseconds longest_pause_local{20};
+// The lost server may be dead, and the others may just be electing. This allows for one lost packet.
+constexpr std::chrono::milliseconds hurried_connect_max{1300};
+
+bool is_address(const EnsembleHost& host) {
+    Error is_name;
+    asio::ip::make_address(host.name, is_name);
+    return !is_name;
+}
 
 std::chrono::microseconds any_up_to(std::chrono::microseconds longest, std::mt19937_64& random) {
     std::uniform_int_distribution<std::int64_t> any(0, longest.count());
@@ -37,6 +45,7 @@ std::chrono::microseconds any_up_to(std::chrono::microseconds longest, std::mt19
 Task<void> ClientSession::run() {
     const auto self = shared_from_this();
     HandshakeTimeout handshake_timeout;
+    std::size_t hurried = 0;  // attempts that are left of the first round after a loss
     while (!over_) {
         const auto host = hosts_.next();
         const auto link = std::make_shared<Link>(io_, host.name, options_.frame_bytes_max);
@@ -46,6 +55,10 @@ Task<void> ClientSession::run() {
         const auto began = Clock::now();
         const auto attempts = hosts_.attempts_per_round();
         join_by_ = began + options_.session_timeout / static_cast<int>(attempts);
+        if (hurried > 0) {
+            --hurried;
+            if (is_address(host)) join_by_ = std::min(join_by_, began + hurried_connect_max);
+        }
         check_connection();
         ++tried_;
         attempts_.add();
@@ -53,7 +66,11 @@ Task<void> ClientSession::run() {
         const bool accepted = co_await connect(link, host);
         join_by_ = began + handshake_timeout.get(options_.session_timeout, attempts);
         bool in = accepted;
-        if (in && tls_ && !is_dialled_) in = co_await secure(link);
+        if (in && tls_ && !is_dialled_) {
+            in = co_await secure(link);
+            // This server lives, and has done the expensive part. Another would have to do it again.
+            if (in) join_by_ = Clock::now() + HandshakeTimeout::longest(options_.session_timeout);
+        }
         if (in) in = co_await handshake(link);
         if (!accepted)
             handshake_timeout.note_unreachable();
@@ -64,6 +81,7 @@ Task<void> ClientSession::run() {
         if (in) co_await serve(link);
         link->close();
         if (in) lost();
+        if (in && options_.kernel_silence_max.count() > 0) hurried = hosts_.attempts_per_round();
         if (!over_) co_await pause();
     }
 }
@@ -204,6 +222,7 @@ void ClientSession::joined(const ConnectResponse& response) {
     set_watches(fresh ? Zxid{} : last_zxid_);
     send_waiting();
     check_connection();
+    watch_kernel_of_server();
     report(SessionState::connected);
 }
 
@@ -320,6 +339,7 @@ void ClientSession::abandon() {
     watchdog_.cancel();
     waiting_timer_.cancel();
     pause_.cancel();
+    keepalive_.stop();
     for (auto& request : std::exchange(in_flight_, {})) {
         fail(std::move(request.done), Errc::connection_loss);
     }

@@ -26,8 +26,11 @@ public:
         const auto attempts = static_cast<int>(attempts_per_round);
         const auto share = session_timeout / attempts;
         const auto in_last_round = std::popcount(timeouts_ & ((1U << attempts_per_round) - 1));
-        // A connected client bears silence for two thirds of its timeout, too.
-        return 2 * in_last_round > attempts ? std::max(share, session_timeout * 2 / 3) : share;
+        return 2 * in_last_round > attempts ? std::max(share, longest(session_timeout)) : share;
+    }
+    // A connected client bears silence for as long.
+    static std::chrono::milliseconds longest(std::chrono::milliseconds session_timeout) {
+        return session_timeout * 2 / 3;
     }
 
 private:

@@ -375,6 +375,8 @@ bool Node::send_app_message(MemberId to, std::string message) {
 void Node::change_members(const MemberChange& change, std::function<void(Result<void>)> done) {
     parts_->replica.change_members(change, std::move(done));
 }
+bool Node::is_disk_stuck() const { return parts_->replica.is_disk_stuck(); }
+
 bool Node::hand_over() { return parts_->alive && parts_->replica.hand_over(); }
 void Node::check_disk_space() { parts_->check_disk_space(); }
 DiskSpace Node::disk_space() const { return parts_->replica.disk_space(); }

@@ -101,6 +101,8 @@ public:
     // now and then.
     void check_disk_space();
 
+    [[nodiscard]] bool is_disk_stuck() const;  // see Replica
+
     // The number of proposed entries that are not applied yet.
     [[nodiscard]] std::size_t in_flight() const;
     [[nodiscard]] const Standing& standing() const;

@@ -561,6 +561,11 @@ void PeerLinks::Parts::adopt(const StreamPtr& stream, MemberId peer) {
     counters.links.set(links_.size());
     logger("coord.peers")
         .info("peer connected id={:016x} address={}", number(peer), register_->address_of(peer));
+    const auto socket = [weak = std::weak_ptr(stream)] {
+        const auto open = weak.lock();
+        return open ? open->descriptor() : -1;
+    };
+    if (options.on_link) options.on_link(peer, socket);
     listener->connected(peer);
     link->start();  // after connected(): this may already deliver messages
 }

@@ -40,7 +40,9 @@ struct PeerLinksOptions {
     // name its member id.
     bool names_members = false;
     std::function<bool(const TlsPeer&)> accepts = {};  // further conditions; empty: none
-    std::filesystem::path snapshots = {};              // the directory of this member's snapshots
+    // Gets each new link. `socket` returns -1 once that is closed. May be empty.
+    std::function<void(MemberId peer, std::function<int()> socket)> on_link = {};
+    std::filesystem::path snapshots = {};  // the directory of this member's snapshots
     std::chrono::milliseconds election_timeout{300};
     std::chrono::milliseconds connect_timeout{1000};
     std::chrono::milliseconds handshake_timeout{3000};

@@ -69,6 +69,7 @@ public:
     }
     [[nodiscard]] bool proves(MemberId id);
     [[nodiscard]] bool has_tls() const { return tls_.has_value(); }
+    [[nodiscard]] int descriptor() { return socket_.native_handle(); }  // -1 after close()
     [[nodiscard]] bool is_open() const { return socket_.is_open(); }
     [[nodiscard]] std::string remote_address() const;  // without the port
     [[nodiscard]] std::uint64_t bytes_read() const { return bytes_read_; }

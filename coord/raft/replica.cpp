@@ -24,6 +24,7 @@ constexpr int suspicion_ms_max = 40;
 constexpr int suspicion_tries_max = 10;
 constexpr int vote_ms_min = 50;
 constexpr int vote_ms_max = 150;
+constexpr std::chrono::seconds disk_stuck_after{5};
 
 // Turns the message into a heartbeat. Limits the commit index, because later entries in this log
 // may differ from the leader's.
@@ -88,11 +89,11 @@ void Replica::timeout() {
     }
     const bool waits = install_ && install_->lost && !install_->is_building;
     if (waits && now - *install_->lost > options_.driver.election_timeout * 10) {
-        restart_engine("the connection to the sender was lost");
+        give_up_install("the connection to the sender was lost");
         return;
     }
     if (suspicion_ && suspicion_->at <= now) act_on_suspicion(now);
-    if (driver_->deadline() > now) return;
+    if (!driver_ || driver_->deadline() > now) return;
     Effects effects;
     driver_->timeout(now, effects);
     execute(effects);
@@ -110,7 +111,12 @@ void Replica::need_turn() {
     if (!std::exchange(woken_, true)) wake_();
 }
 
+bool Replica::is_disk_stuck() const {
+    return syncing_since_ && now_() - *syncing_since_ >= disk_stuck_after;
+}
+
 void Replica::persisted(std::uint64_t sequence) {
+    syncing_since_ = sequence == sequence_ ? std::nullopt : std::optional(now_());
     if (!driver_) return;
     Effects effects;
     driver_->persisted(now_(), sequence, effects);
@@ -186,7 +192,7 @@ std::string_view Replica::received(const Message& message) {
     if (result != nullptr && offer != offered_.end() && result->rejected > offer->second) {
         withdraw_offer(message.peer);
     }
-    if (result != nullptr) hand_over_if_full();
+    if (result != nullptr) hand_over_if_disk_fails();
     if (append != nullptr && application_.heard_leader) application_.heard_leader();
     return {};
 }
@@ -269,6 +275,13 @@ void Replica::act_on_suspicion(Time now) {
 // Executes the driver's decisions. The order matters: term and vote must be on disk before any
 // other member can learn of them.
 void Replica::execute(Effects& effects) {
+    // Saving them would block this thread. So behave like a member that has crashed just before.
+    if (effects.vote && is_disk_stuck() && !install_) {
+        logger("coord.raft")
+            .warn("disk does not answer, this server leaves the vote to the others");
+        change_role({Role::follower, vote_.term});
+        return restart_engine();
+    }
     ++depth_;
     if (effects.vote) {
         vote_ = *effects.vote;
@@ -290,6 +303,7 @@ void Replica::execute(Effects& effects) {
 void Replica::append(Append& append) {
     for (const auto& entry : append.entries) bytes_since_snapshot_ += record_size(entry);
     sequence_ = append.sequence;
+    if (!syncing_since_) syncing_since_ = now_();
     disk_.append(std::move(append));
 }
 

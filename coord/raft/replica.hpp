@@ -157,6 +157,8 @@ public:
     [[nodiscard]] std::size_t in_flight() const { return in_flight_.size(); }
     [[nodiscard]] std::uint64_t bytes_since_snapshot() const { return bytes_since_snapshot_; }
     [[nodiscard]] DiskSpace disk_space() const;  // see Node::disk_space
+    // True while the disk has not completed any write for five seconds.
+    [[nodiscard]] bool is_disk_stuck() const;
     [[nodiscard]] std::vector<MemberStatus> members() const;
     [[nodiscard]] bool had_vote(MemberId id) const { return driver_ && driver_->had_vote(id); }
     [[nodiscard]] const ReplicaCounters& counters() const { return counters_; }
@@ -225,7 +227,8 @@ private:
     void begin_install(const SnapshotMetadata& snapshot);
     void fetched(std::uint64_t number, const Result<void>& result);
     void installed(std::uint64_t number, const Result<Disk::Swap>& swap);
-    void restart_engine(std::string_view why);
+    void give_up_install(std::string_view why);
+    void restart_engine();
     void reopen();
     void reopened(LogContents contents);
 
@@ -236,7 +239,8 @@ private:
     void update_peers();
     [[nodiscard]] DiskSpace reported_space(const MemberStatus& peer) const;
     [[nodiscard]] bool has_less_space_than_majority() const;
-    void hand_over_if_full();
+    [[nodiscard]] bool has_less_log_than_majority() const;
+    void hand_over_if_disk_fails();
 
     const ReplicaOptions options_;
     Disk& disk_;
@@ -259,7 +263,8 @@ private:
     Term delivered_term_{};
     std::deque<Proposed> in_flight_;
     std::size_t in_flight_bytes_ = 0;
-    std::uint64_t sequence_ = 0;  // of the last append
+    std::uint64_t sequence_ = 0;         // of the last append
+    std::optional<Time> syncing_since_;  // An append waits for the disk, and none has completed.
     std::uint64_t bytes_since_snapshot_ = 0;
     bool taking_snapshot_ = false;
     std::vector<SnapshotDone> snapshots_wanted_;   // for the next snapshot
@@ -273,7 +278,7 @@ private:
     std::optional<Install> install_;
     std::uint64_t numbers_ = 0;  // identifies backlogs and installs, to recognise late completions
     std::map<MemberId, DiskSpace> full_peers_;  // those that reported less than plenty
-    std::optional<Time> hand_over_at_;          // for lack of disk space
+    std::optional<Time> hand_over_at_;          // for a disk that is full or stuck
     std::map<MemberId, Backlog> backlogs_;
     std::map<MemberId, Index> offered_;  // snapshots offered to each member over its current link
     std::optional<Change> change_;

@@ -35,8 +35,7 @@ std::size_t count_voters(const std::vector<Member>& members) {
 
 std::vector<MemberStatus> Replica::members() const {
     std::vector<MemberStatus> all;
-    if (!driver_) return all;
-    for (const auto& member : driver_->members()) {
+    for (const auto& member : driver_ ? driver_->members() : peers_) {
         const bool is_self = member.id == options_.driver.id;
         const bool connected = is_self || (transport_ && transport_->is_connected(member.id));
         const auto match = role_ == Role::leader ? driver_->match(member.id) : Index{0};
@@ -162,16 +161,28 @@ bool Replica::has_less_space_than_majority() const {
     return static_cast<std::size_t>(better) > count_voters(driver_->members()) / 2;
 }
 
+bool Replica::has_less_log_than_majority() const {
+    const auto own = driver_->match(options_.driver.id);
+    const auto ahead = std::ranges::count_if(members(), [&](const MemberStatus& peer) {
+        return peer.member.role == MemberRole::voter && peer.connected && peer.match > own;
+    });
+    return static_cast<std::size_t>(ahead) > count_voters(driver_->members()) / 2;
+}
+
 // Waits first: if the log fills all disks at once, the peers report that a moment later. A transfer
 // that fails holds up writes, so the next attempt comes much later.
-void Replica::hand_over_if_full() {
-    if (role_ != Role::leader || !has_less_space_than_majority()) return hand_over_at_.reset();
+void Replica::hand_over_if_disk_fails() {
+    if (role_ != Role::leader) return;
+    const bool is_stuck = is_disk_stuck() && has_less_log_than_majority();
+    if (!is_stuck && !has_less_space_than_majority()) return hand_over_at_.reset();
     const auto now = now_();
     const auto timeout = options_.driver.election_timeout;
     if (!hand_over_at_) hand_over_at_ = now + 3 * timeout;
     if (now < *hand_over_at_) return;
     hand_over_at_ = now + 30 * timeout;
-    logger("coord.raft").warn("disk is full, another server becomes the leader");
+    logger("coord.raft")
+        .warn("disk {}, another server becomes the leader",
+              is_stuck ? "does not answer" : "is full");
     hand_over();
 }
 

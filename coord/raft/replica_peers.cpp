@@ -158,7 +158,7 @@ void Replica::begin_install(const SnapshotMetadata& snapshot) {
 void Replica::fetched(std::uint64_t number, const Result<void>& result) {
     if (!install_ || install_->number != number) return;
     if (!result) {
-        restart_engine(result.error().message());
+        give_up_install(result.error().message());
         return;
     }
     install_->is_building = true;
@@ -170,12 +170,13 @@ void Replica::fetched(std::uint64_t number, const Result<void>& result) {
 void Replica::installed(std::uint64_t number, const Result<Disk::Swap>& swap) {
     assert(install_ && install_->number == number && driver_);
     if (!swap) {
-        restart_engine(swap.error().message());
+        give_up_install(swap.error().message());
         return;
     }
     cancel_snapshot();
     const auto snapshot = std::move(install_->snapshot);
     install_.reset();
+    syncing_since_.reset();
     counters_.installs.add();
     snapshot_ = snapshot;
     delivered_ = snapshot.index;
@@ -188,13 +189,17 @@ void Replica::installed(std::uint64_t number, const Result<Disk::Swap>& swap) {
     execute(effects);
 }
 
-// The engine cannot handle a failed install. So restart it with the data on disk. The applied state
-// stays, and so does `delivered_`, which prevents applying entries twice. The leader's engine would
-// continue the install as long as it receives messages from this member, so stay silent for a
-// while.
-void Replica::restart_engine(std::string_view why) {
+// The engine cannot handle a failed install.
+void Replica::give_up_install(std::string_view why) {
     logger("coord.raft").warn("snapshot not installed reason={}", why);
     counters_.failed_installs.add();
+    restart_engine();
+}
+
+// Starts it again with the data on disk, once the disk has completed its writes. The applied state
+// stays, and so does `delivered_`, which prevents applying entries twice. The leader's engine would
+// continue an install as long as it receives messages from this member, so stay silent for a while.
+void Replica::restart_engine() {
     cancel_snapshot();
     install_.reset();
     backlogs_.clear();
@@ -212,6 +217,7 @@ void Replica::reopen() {
 }
 
 void Replica::reopened(LogContents contents) {
+    syncing_since_.reset();
     driver_ = std::make_unique<Driver>(options_.driver);
     Effects effects;
     driver_->start(now_(),

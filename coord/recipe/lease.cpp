@@ -80,27 +80,35 @@ struct Lease::State : std::enable_shared_from_this<Lease::State> {
         spawn(client.io(), "lease", send_requests(shared_from_this()));
     }
 
-    // A waiting client sends only reads, which cost the leader nothing.
+    // The requests do not wait for each other: with slow disks, a `sync` takes seconds.
     static Task<void> send_requests(std::shared_ptr<State> self) {
         while (self->is_wanted) {
-            const auto sent = Clock::now();
-            const auto session = self->client.session().id;
             const bool owns = !self->path.empty();
-            if (owns) self->leave_silent_server();
-            const bool is_answered = co_await self->send_request(owns);
-            self->silence.cancel();
-            if (!self->is_wanted) break;
-            const auto timeout = self->client.session_timeout();
-            const bool is_proof = is_answered && session == self->client.session().id;
-            if (is_proof && owns) self->signs.confirmed(sent, timeout);
-            if (is_proof && !owns) self->signs.heard(sent, timeout);
-            self->wakeup.cancel();
-            if (owns == self->path.empty())
-                continue;  // We have just become the owner, or stopped being it.
-            self->pace.expires_at(sent + timeout / (owns ? owner_requests : waiter_requests));
+            if (self->in_flight < owner_requests)
+                spawn(self->client.io(), "lease", prove(self, owns));
+            const Clock::duration timeout = self->client.session_timeout();
+            self->pace.expires_after(timeout / (owns ? owner_requests : waiter_requests));
             co_await self->pace.async_wait(use_tuple);
         }
         self->is_running = false;
+    }
+
+    // A waiting client sends only reads, which cost the leader nothing.
+    static Task<void> prove(std::shared_ptr<State> self, bool owns) {
+        if (!self->is_wanted) co_return;
+        const auto sent = Clock::now();
+        const auto session = self->client.session().id;
+        if (owns && self->syncs++ == 0) self->leave_silent_server();
+        ++self->in_flight;
+        const bool is_answered = co_await self->send_request(owns);
+        --self->in_flight;
+        if (owns && --self->syncs == 0) self->silence.cancel();
+        if (!self->is_wanted || !is_answered || session != self->client.session().id) co_return;
+        if (owns)
+            self->signs.confirmed(sent, self->client.session_timeout());
+        else
+            self->signs.heard(sent, self->client.session_timeout());
+        self->wakeup.cancel();
     }
 
     // Makes the client change servers if this one does not answer.
@@ -142,6 +150,8 @@ struct Lease::State : std::enable_shared_from_this<Lease::State> {
     boost::asio::steady_timer pace;     // until the next request
     boost::asio::steady_timer silence;  // since the last request without a reply
     boost::asio::steady_timer wakeup;   // cancelled when something has changed
+    int in_flight = 0;
+    int syncs = 0;  // among those
     bool is_wanted = false;
     bool is_running = false;  // send_requests()
 };

@@ -79,11 +79,19 @@ void Connection::wait_in(TurnQueue& queue) {
     if (queue.waiting.size() == 1) host_.queue_started(queue);
 }
 
+std::optional<Connection::Time> Connection::waits_since() const {
+    const bool waits = phase == Phase::joining || (is_queued_ && phase != Phase::gone);
+    return waits ? std::optional(queued_at_) : std::nullopt;
+}
+
 void Connection::queue_handshake() {
+    is_queued_ = true;
+    queued_at_ = std::chrono::steady_clock::now();
     wait_in(std::exchange(is_greeted_, true) ? host_.handshakes : host_.greetings);
 }
 
 void Connection::continue_handshake() {
+    is_queued_ = false;
     if (phase == Phase::gone) return;
     switch (tls_->continue_handshake()) {
         case TlsChannel::Step::wants_read: return await_readable();
@@ -114,6 +122,7 @@ void Connection::introduce() {
         if (!peer || !host_.describes(*peer)) return drop(host_.counters.hosts_refused);
         if (protocol == http_protocol) return pass_on(host_.pass_to_http, *peer);
         peer->is_user = protocol == user_protocol;
+        if (!peer->is_user) host_.agent_connected(*this, peer->common_name);
     }
     if (host_.options.find_rights)
         rights = host_.options.find_rights(socket_.native_handle(), peer ? &*peer : nullptr);

@@ -52,6 +52,8 @@ public:
         // Returns true if the certificate is for the host that was admitted with its key.
         std::function<bool(const TlsPeer& peer)> describes;
         std::function<void(std::shared_ptr<EstablishedTls>)> pass_to_http;
+        // Gets each connection of an admitted host's agent, with the name in its certificate.
+        std::function<void(Connection& agent, std::string name)> agent_connected;
         // Called when a queue gets its first connection.
         std::function<void(TurnQueue& queue)> queue_started;
         std::vector<char> receive_buffer = std::vector<char>(std::size_t{256} << 10U);
@@ -93,9 +95,12 @@ public:
     // Closes the connection if its host is no longer admitted.
     void check_admission();
     [[nodiscard]] std::shared_ptr<Outlet> lend_outlet() override;
+    [[nodiscard]] std::shared_ptr<Connection> self();
+    [[nodiscard]] int descriptor() { return socket_.native_handle(); }  // -1 after close()
+    // Since when it has waited for this server to continue its handshake, or to give it a session.
+    [[nodiscard]] std::optional<Time> waits_since() const;
 
 private:
-    [[nodiscard]] std::shared_ptr<Connection> self();
     void await_readable();
     void on_readable();
     void await_writable(void (Connection::*then)());
@@ -130,6 +135,8 @@ private:
     bool yielding_ = false;                 // waiting in Host::readers or Host::busy
     bool has_turn_ = false;
     bool is_greeted_ = false;  // Its handshake has begun.
+    bool is_queued_ = false;   // in Host::greetings or Host::handshakes
+    Time queued_at_ = std::chrono::steady_clock::now();
     bool asking_word_ = false;
     bool asks_to_join_ = false;
     std::string key_;  // of its certificate, if hosts must be admitted

@@ -311,10 +311,10 @@ MembershipAnswer MemberOrders::listing() const {
         server.leads = member.id == standing.leader;
         server.connected = connected;
         server.is_full = is_full;
-        if (server.leads) {
-            server.behind = 0;
-        } else if (leads && match != Index{0}) {
+        if (leads && match != Index{0}) {
             server.behind = behind(match, around_.last());
+        } else if (server.leads) {
+            server.behind = 0;
         }
     }
     add_waiting(answer);

@@ -26,6 +26,7 @@
 #include "coord/server/write_queue.hpp"
 #include "coord/tree/state_machine.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -86,6 +87,9 @@ public:
     // Call this regularly. It closes clients that have waited too long for a leader, reports live
     // sessions to the leader, and retransmits entries that have been in flight for long.
     void tick(Time now);
+    // Call it before tick(), if that comes so much too late, or if clients have waited long for this
+    // server. That time then counts against no session.
+    void note_behind(Time::duration delay) { delay_ = std::max(delay_, delay); }
     // Sets how much disk space there is for clients' writes. See write_need.hpp.
     void set_disk_space(DiskSpace space) {
         disk_space_ = space;
@@ -270,6 +274,7 @@ private:
     Standing standing_;
     std::optional<Time> leaderless_since_;
     Time reported_touches_;
+    Time::duration delay_{};  // of any server since the last tick; on a follower, of itself
     std::optional<std::string> published_members_;  // the last list proposed in this term, if any
     std::vector<Command> spare_commands_;           // reused for the next entry
     Time applied_own_;  // when an entry of ours was last applied, or all were last sent

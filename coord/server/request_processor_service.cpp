@@ -38,7 +38,10 @@ void RequestProcessor::standing_changed(const Standing& standing, Time now) {
     const bool leads_now = is_leading() && before.role != Role::leader;
     // A new leader does not know when each session was last active, so every session gets its full
     // timeout. It also does not know which sessions the old leader had started to close.
-    if (is_leading() != (before.role == Role::leader)) tracker_.restart(now);
+    if (is_leading() != (before.role == Role::leader)) {
+        tracker_.restart(now);
+        delay_ = {};
+    }
     published_members_.reset();
     const bool is_other = standing.leader != before.leader || standing.term != before.term;
     if (standing.leader != MemberId{0} && (is_other || leads_now)) {
@@ -122,6 +125,11 @@ void RequestProcessor::tick(Time now) {
     if (leaderless_since_ && now - *leaderless_since_ >= options_.leaderless_max) {
         serve_less(options_.read_only_mode ? Service::read_only : Service::none);
     }
+    if (is_leading() && delay_.count() > 0) {
+        counters_.sessions_delayed_ms.add(
+            static_cast<std::uint64_t>(delay_ / std::chrono::milliseconds(1)));
+        tracker_.note_delay(std::exchange(delay_, {}), now);
+    }
     if (!may_join()) greet_waiting();
     end_unentitled_followers();
     resume_slowed();
@@ -152,6 +160,7 @@ void RequestProcessor::leader_linked() {
 // An empty report is sent, too: it tells the leader that this server is not silent.
 void RequestProcessor::report_touches() {
     Touches touches{number(standing_.term), {}};
+    if (std::exchange(delay_, {}).count() > 0) touches.sessions.push_back(is_behind_mark);
     const auto send = [&] {
         surroundings_.touch(touches);
         touches.sessions.clear();
@@ -168,6 +177,7 @@ void RequestProcessor::touched(MemberId from, const std::vector<SessionId>& sess
     now_ = now;
     if (!is_leading()) return;
     tracker_.reported(number(from), now);
+    if (!sessions.empty() && sessions.front() == is_behind_mark) note_behind(options_.tick / 2);
     for (const auto session : sessions) tracker_.touch(session, now);
 }
 

@@ -46,9 +46,12 @@ ServerOptions complete(ServerOptions options) {
     return options;
 }
 
-std::unique_ptr<PeerLinks> peer_links(asio::io_context& io, const ServerOptions& options) {
+std::unique_ptr<PeerLinks> peer_links(asio::io_context& io,
+                                      const ServerOptions& options,
+                                      decltype(PeerLinksOptions::on_link) on_link) {
     if (!options.peers) return nullptr;
     auto peers = *options.peers;
+    peers.on_link = std::move(on_link);
     peers.snapshots = options.data_dir / "raft" / "snapshots";
     return std::make_unique<PeerLinks>(io, std::move(peers));
 }
@@ -99,8 +102,9 @@ Server::Parts::Parts(asio::io_context& context, ServerOptions given)
                if (!hosts.serve_http(std::move(client), options.connections_max))
                    counters.refused_total.add();
            },
+           std::bind_front(&Parts::watch_agent, this),
            [this](Connection::TurnQueue& queue) { run_next_step(queue); }},
-      links(peer_links(context, options)),
+      links(peer_links(context, options, std::bind_front(&Parts::watch_peer, this))),
       node(context, node_options(options, links.get()), application()),
       figures({options, counters, processor, node, connections, ports}, steady_now),
       member_orders(order_surroundings()),
@@ -461,12 +465,10 @@ void Server::Parts::stop() {
     if (!std::exchange(running, false)) return;
     tick_timer.cancel();
     reaping.stop();
+    keepalive.stop();
     readers_timer.cancel();
-    for (auto& listener : listeners) {
-        Error ignored;
-        listener.acceptor.close(ignored);
-        listener.retry.cancel();
-    }
+    greetings_timer.cancel();
+    close_listeners();
     // Send all pending replies, and pass pending writes to the log.
     do end_turn();
     while (!backlog.empty());
@@ -484,12 +486,9 @@ void Server::Parts::stop() {
 // Runs at every half tick. Sessions expire at multiples of a tick.
 void Server::Parts::tick() {
     const auto now = steady_now();
-    for (const auto* queue : {&host.readers, &host.busy}) {
-        for (const auto& weak : queue->waiting)
-            if (const auto client = weak.lock()) processor.keep_waiting(*client, now);
-    }
-    node.check_disk_space();
-    core.tick();
+    attend_to_waiting(now);
+    check_disk();
+    core.tick(tick_timer.expiry() == Time() ? now : tick_timer.expiry());
     keep_format();
     check_hosts();
     counters.quotas.set(processor.state().quotas(quota_metrics_max));
@@ -513,6 +512,15 @@ void Server::Parts::tick() {
         // It is too late to cancel a timer that has expired, so tick_early() may have come first.
         if (self->tick_timer.expiry() <= steady_now()) self->tick();
     });
+}
+
+// After a pause of the process, a write only seems stuck until the next tick.
+void Server::Parts::check_disk() {
+    node.check_disk_space();
+    const bool is_stuck = node.is_disk_stuck();
+    if (std::exchange(was_disk_stuck, is_stuck) && is_stuck)
+        disk_stuck.raise("the disk of its server has not completed a write for five seconds");
+    if (!is_stuck) disk_stuck.clear();
 }
 
 // A follower expires no sessions, so it ticks with a heartbeat shortly before the time. That saves

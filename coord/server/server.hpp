@@ -52,6 +52,10 @@ public:
     void start();
     // Closes listeners and connections, then syncs and closes the log. Sessions survive.
     void stop();
+    // Refuses new clients, and closes the connections of other hosts' agents one by one, so that they
+    // do not reach the other servers all at once. It takes ten seconds at most, and no time with few
+    // agents. Spawn this on the coord thread's io_context, before stop().
+    Task<void> send_agents_away();
     // Transfers leadership, if this server is the leader, to avoid an election. Call it before
     // stop(). Calls `done` when there is another leader, or after a timeout.
     void hand_over(std::function<void()> done);

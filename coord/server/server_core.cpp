@@ -122,8 +122,9 @@ void ServerCore::write_plans(MemberPlans plans) {
     publish_members();
 }
 
-void ServerCore::tick() {
+void ServerCore::tick(Time due) {
     const auto now = surroundings_.now();
+    if (now - options_.tick / 4 > due) processor_.note_behind(now - due);
     format_upgrade_.update();
     processor_.tick(now);
     processor_.expire_sessions(now);

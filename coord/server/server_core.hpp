@@ -46,8 +46,8 @@ public:
 
     // The callbacks for the Raft member.
     [[nodiscard]] Application application();
-    // Call this at least twice per tick.
-    void tick();
+    // Call this at least twice per tick. `due`: when it should have been called.
+    void tick(Time due = Time::max());
     // See FormatUpgrade.
     [[nodiscard]] FormatUpgrade& formats() { return format_upgrade_; }
     // Writes the present members to the tree if this server is the leader. tick() does the same.

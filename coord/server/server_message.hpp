@@ -27,6 +27,8 @@ struct Touches {
     std::uint64_t term = 0;
     std::vector<SessionId> sessions;
 };
+// Among the sessions, it says that clients are waiting for the follower. Release 0.5.0 ignores it.
+inline constexpr SessionId is_behind_mark{0};
 
 using ServerMessage = std::variant<ForwardedEntry, Touches>;
 

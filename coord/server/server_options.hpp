@@ -4,6 +4,7 @@
 // Fed by:  agent/main, from the configuration; tests.
 
 #include "coord/base/client_rights.hpp"
+#include "coord/base/host_silence.hpp"
 #include "coord/base/server_limits.hpp"
 #include "coord/base/tls_context.hpp"
 #include "coord/raft/peer_links.hpp"
@@ -62,6 +63,8 @@ struct ServerOptions : ServerLimits {
     std::function<std::string(int socket)> find_account;
     // Returns the requests a second that the clients of this account may send.
     std::function<std::optional<unsigned>(const std::string& account)> find_rate_limit;
+    // Called on the coord thread. Empty: hosts are not watched.
+    std::function<void(HostSilence)> on_silence;
     // Milliseconds since 1970, for ctime and mtime. If empty, the system clock is used.
     std::function<std::int64_t()> wall_clock_ms;
 

@@ -5,6 +5,7 @@
 // Thread:  coord. Only `status` is read by others.
 
 #include "coord/base/fault.hpp"
+#include "coord/base/keepalive_watch.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/raft/node.hpp"
 #include "coord/server/admitted_hosts.hpp"
@@ -61,12 +62,19 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
                       const boost::asio::ip::tcp::endpoint& from,
                       std::string account,
                       bool has_tls);
+    [[nodiscard]] bool has_room_for_handshake();
     void run_next_step(Connection::TurnQueue& queue);
     void forget(Connection& connection);
     void check_hosts();
+    void watch_agent(Connection& agent, std::string name);
+    void watch_peer(MemberId peer, KeepaliveWatch::Socket socket);
+    void close_listeners();
+    [[nodiscard]] std::vector<std::weak_ptr<Connection>> list_agents() const;
+    void attend_to_waiting(RequestProcessor::Time now);
     void send_some_away();
     void send_agents_away_if_full(RequestProcessor::Time now);
     void tick();
+    void check_disk();
     void tick_early();
     [[nodiscard]] KeptFormat format_now();
     void keep_format();
@@ -77,11 +85,14 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     std::string secret = options.hosts ? options.hosts->secret : "";  // see HostAdmission
     ServerCounters counters;
     Fault not_accepting{"coord.server", "accept_failing", Severity::problem};
+    Fault disk_stuck{"coord.server", "disk_stuck", Severity::problem};
+    bool was_disk_stuck = false;  // at the last tick
     const std::vector<std::unique_ptr<FanOutThread>> fan_out = start_fan_out();
     ServerCore core;
     RequestProcessor& processor = core.processor();
     AdmittedHosts hosts{options.hosts, processor.state()};
     Connection::Host host;
+    KeepaliveWatch keepalive{io, std::chrono::milliseconds(50), std::chrono::milliseconds(100)};
     const std::unique_ptr<PeerLinks> links;  // null without peers
     Node node;
     LiveFigures figures;
@@ -94,6 +105,9 @@ struct Server::Parts : std::enable_shared_from_this<Server::Parts> {
     Loop reaping{io, "reap", {.every = options.reap_interval}, [this] { processor.reap(); }};
     boost::asio::steady_timer hand_over_timer;
     boost::asio::steady_timer readers_timer{io};
+    boost::asio::steady_timer greetings_timer{io};
+    // The TLS handshakes that have begun within the last second, and have no session yet.
+    std::vector<std::pair<RequestProcessor::Time, std::weak_ptr<Connection>>> handshakes_begun;
     std::function<void()> handed_over;  // set during a handover
     std::optional<TlsContext> tls;      // set if there is a TLS port
     std::vector<Listener> listeners;

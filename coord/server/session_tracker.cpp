@@ -15,14 +15,21 @@ SessionTracker::Time SessionTracker::expiry(std::chrono::milliseconds timeout, T
     return Time((due / tick_ + 1) * tick_);
 }
 
+// After a pause, the input that has waited touches its sessions before the tick notes the delay.
+SessionTracker::Time SessionTracker::delayed_expiry(const Session& session) const {
+    const auto delay = std::min<Time::duration>(delays_ - session.delays, delay_max);
+    const auto latest = std::max(session.expiry, expiry(session.timeout, delayed_until_));
+    return std::min(session.expiry + delay, latest);
+}
+
 void SessionTracker::enter(SessionId id, Session& session) {
-    session.bucket = session.expiry;
+    session.bucket = delayed_expiry(session);
     buckets_[session.bucket].push_back(id);
 }
 
 void SessionTracker::open(SessionId id, std::chrono::milliseconds timeout, Time now) {
     auto& session = sessions_[id];
-    session = {timeout, expiry(timeout, now), {}, false};
+    session = {timeout, expiry(timeout, now), {}, delays_};
     enter(id, session);
 }
 
@@ -32,6 +39,7 @@ bool SessionTracker::touch(SessionId id, Time now) {
     const auto at = sessions_.find(id);
     if (at == sessions_.end() || at->second.closing) return false;
     at->second.expiry = std::max(at->second.expiry, expiry(at->second.timeout, now));
+    at->second.delays = delays_;
     at->second.is_extended = false;
     return true;
 }
@@ -42,6 +50,7 @@ void SessionTracker::set_timeout(SessionId id, std::chrono::milliseconds timeout
     auto& session = at->second;
     session.timeout = timeout;
     session.expiry = expiry(timeout, now);
+    session.delays = delays_;
     if (session.expiry < session.bucket) enter(id, session);
 }
 
@@ -67,8 +76,9 @@ std::vector<SessionId> SessionTracker::expire(Time now, const OwnerOf& owner_of)
             if (at == sessions_.end() || at->second.bucket != bucket.key()) continue;
             auto& session = at->second;
             if (session.closing) continue;
-            if (session.expiry <= now && owner_of) extend_if_silent(owner_of(id), session, now);
-            if (session.expiry > now) {
+            if (delayed_expiry(session) <= now && owner_of)
+                extend_if_silent(owner_of(id), session, now);
+            if (delayed_expiry(session) > now) {
                 enter(id, session);
             } else {
                 session.closing = true;
@@ -85,6 +95,7 @@ void SessionTracker::restart(Time now) {
     for (auto& [id, session] : sessions_) {
         session.closing = false;
         session.is_extended = false;
+        session.delays = delays_;
         session.expiry = expiry(session.timeout, now);
         enter(id, session);
     }

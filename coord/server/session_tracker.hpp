@@ -8,6 +8,7 @@
 // Holds:   a session expires when it has not been touched for its timeout, at most one tick later.
 //          If its server has fallen silent, the timeout counts from that server's last report: the
 //          touches after it are lost, and the client needs time to find another server.
+//          Time in which the servers are behind does not count, up to a minute since the last touch.
 // Source:  ZooKeeper 3.8 SessionTrackerImpl, ExpiryQueue.
 
 #include "coord/proto/records.hpp"
@@ -27,6 +28,8 @@ public:
     using Time = std::chrono::steady_clock::time_point;
     using OwnerOf = std::function<std::uint64_t(SessionId)>;  // the server of a session's client
 
+    static constexpr std::chrono::seconds delay_max{60};
+
     explicit SessionTracker(std::chrono::milliseconds tick);
 
     void open(SessionId id, std::chrono::milliseconds timeout, Time now);
@@ -35,6 +38,11 @@ public:
     bool touch(SessionId id, Time now);
     // Another server has reported the sessions that it has heard from, as it does twice a tick.
     void reported(std::uint64_t server, Time now) { reports_[server] = now; }
+    // The servers could not attend to their clients for so long, until now.
+    void note_delay(Time::duration delay, Time now) {
+        delays_ += delay;
+        delayed_until_ = now;
+    }
     // Sets the timeout that a client negotiated when it reconnected.
     void set_timeout(SessionId id, std::chrono::milliseconds timeout, Time now);
     // Call this when a command to close the session has been proposed. After that, touch() fails
@@ -60,11 +68,13 @@ private:
         Time expiry;  // a tick boundary, which each touch moves
         // Its key in buckets_. expire() updates it lazily, because sessions are touched often.
         Time bucket;
+        Time::duration delays{};  // delays_ at the last touch
         bool closing = false;
         bool is_extended = false;  // since the last touch, because its server is silent
     };
 
     [[nodiscard]] Time expiry(std::chrono::milliseconds timeout, Time now) const;
+    [[nodiscard]] Time delayed_expiry(const Session& session) const;
     void enter(SessionId id, Session& session);
     void extend_if_silent(std::uint64_t server, Session& session, Time now) const;
 
@@ -72,6 +82,8 @@ private:
     std::unordered_map<SessionId, Session> sessions_;
     std::map<Time, std::vector<SessionId>> buckets_;
     std::map<std::uint64_t, Time> reports_;  // the last one of each server
+    Time::duration delays_{};
+    Time delayed_until_;
 };
 
 }  // namespace coord

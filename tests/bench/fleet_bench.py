@@ -140,17 +140,19 @@ class Fleet:
     @contextlib.contextmanager
     def phase(self, name: str) -> Iterator[None]:
         """It ends when all simulated hosts are ready, and the judge's DNS is right."""
-        def read() -> tuple[float, float, int]:
-            return time.monotonic(), self.servers_cpu(), self.tell("figures")["expired"]
+        def read() -> tuple[float, float, int, int]:
+            hosts = self.tell("figures")
+            return time.monotonic(), self.servers_cpu(), hosts["expired"], hosts["connects"]
         print(f"{self.size} hosts: {name}", file=sys.stderr, flush=True)
         before = read()
         yield
         self.await_hosts()
         eventually(f"the judge answers rightly after: {name}", self.is_judge_right, 180)
-        seconds, cpu, expired = (now - then for now, then in zip(read(), before))
+        seconds, cpu, expired, connects = (now - then for now, then in zip(read(), before))
         self.figures |= {f"{name}, s": seconds, f"{name}: servers' CPU for each host, ms": cpu / self.size * 1000}
         if self.has_third:
             self.figures[f"{name}: sessions that expired"] = expired
+            self.figures[f"{name}: connections for each host"] = connects / self.size
         print(f"    {seconds:.1f} s; servers' CPU {cpu:.1f} s; {self.tell('figures')}", file=sys.stderr, flush=True)
 
     # ---- acting

@@ -179,6 +179,10 @@ public:
 
     void on_time(Clock::time_point now) {
         if (stage_ == Stage::unborn) return;
+        if (stage_ == Stage::greeting && !has_tls_ && ::SSL_is_init_finished(link_->tls()) == 1) {
+            has_tls_ = true;
+            deadline_ = now + coord::HandshakeTimeout::longest(world_.timeout);
+        }
         if (now >= deadline_) return link_ ? lose() : connect();
         if (stage_ != Stage::serving || now < look_at_) return;
         if (now >= sent_at_ + world_.timeout / 3) {
@@ -311,6 +315,7 @@ private:
 
     void greet() {
         stage_ = Stage::greeting;
+        has_tls_ = false;
         deadline_ = Clock::now() + handshake_timeout_.get(world_.timeout, 5);
         ::SSL_use_cert_and_key(link_->tls(), certificate_.get(), key_.get(), world_.chain, 1);
         link_->add([&](Encoder& out) {
@@ -630,6 +635,7 @@ private:
     bool is_registered_ = false;
     bool must_read_all_ = true;
     bool follows_others_ = false;
+    bool has_tls_ = false;
     bool is_at_home_ = false;
 };
 

@@ -18,7 +18,7 @@ OUT_OF_REACH = {
     "it needs systemd": "unit_refused unit_id_taken unit_without_port port_closed process_ended repair_failed repair_refused systemd_unreachable "
         "unit_port_doubtful unit_without_drain",
     "it needs a real kernel that refuses something": "listeners_unknown hook_failing hook_impaired closing_failed sockets_unknown accept_failing "
-        "directory_not_watched name_links_failing",
+        "directory_not_watched name_links_failing disk_stuck",
     "it needs wrong files, labels or rights": "sink_empty configuration_refused file_refused declaration_refused directory_not_read container_refused "
         "container_unreadable container_left_out kubernetes_refused kubernetes_left_out kubernetes_merged consul_refused consul_left_out import_refused "
         "address_lost address_loopback policy_invalid tree_forbidden imports_left_out rule_not_shared host_ignores_rule external_unchecked "

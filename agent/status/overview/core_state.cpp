@@ -19,6 +19,9 @@ bulletins::CoreBulletin describe_core(const coord::MembershipAnswer& answer,
                                       const bulletins::CoreBulletin& before,
                                       std::int64_t now_ms) {
     using Role = coord::ListedServer::Role;
+    // Only the leader knows how far the others are, and only of those that have answered it.
+    const bool is_leaders = std::ranges::any_of(
+        answer.servers, [](const auto& server) { return !server.leads && server.behind; });
     bulletins::CoreBulletin bulletin;
     for (const auto& server : answer.servers) {
         if (server.role == Role::waiting) continue;  // It is not a member yet.
@@ -36,7 +39,8 @@ bulletins::CoreBulletin describe_core(const coord::MembershipAnswer& answer,
                                               : bulletins::ServerRole::standby,
                                   .leads = server.leads,
                                   .is_connected = server.connected || server.leads,
-                                  .is_late = server.behind.value_or(0) > late_entries,
+                                  .is_late = server.behind ? *server.behind > late_entries
+                                                           : is_leaders && server.connected,
                                   .since_ms = now_ms,
                                   .is_full = server.is_full};
         if (was != before.servers.end() && was->is_connected == now.is_connected)

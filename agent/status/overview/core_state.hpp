@@ -3,7 +3,8 @@
 //
 // Fed by:  HostKeeper, with the leader's list of servers.
 // Thread:  any; pure code.
-// Holds:   a server is late only if it lacks many entries: a few are always in flight.
+// Holds:   a server is late only if it lacks many entries, because a few are always in flight, or
+//          if it has not answered the leader yet.
 
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "coord/base/membership.hpp"

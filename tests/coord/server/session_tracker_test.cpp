@@ -34,6 +34,26 @@ TEST_F(SessionTrackerTest, a_touch_restarts_the_timeout) {
     EXPECT_EQ(tracker.expire(tracker_time(10000)), Sessions{one});
 }
 
+TEST_F(SessionTrackerTest, a_pause_of_the_servers_counts_once_and_only_for_earlier_touches) {
+    tracker.open(one, milliseconds(10000), tracker_time(0));
+    tracker.open(two, milliseconds(10000), tracker_time(0));
+    tracker.touch(two, tracker_time(18000));
+    tracker.note_delay(milliseconds(14000), tracker_time(18000));
+
+    EXPECT_EQ(tracker.expire(tracker_time(25999)), Sessions{});
+    EXPECT_EQ(tracker.expire(tracker_time(26000)), Sessions{one});
+    EXPECT_EQ(tracker.expire(tracker_time(30000)), Sessions{two});
+}
+
+TEST_F(SessionTrackerTest, servers_that_stay_behind_delay_an_expiry_by_a_minute_at_most) {
+    tracker.open(one, milliseconds(4000), tracker_time(0));
+
+    for (int ms = 1000; ms <= 66000; ms += 1000) {
+        tracker.note_delay(milliseconds(1000), tracker_time(ms));
+        ASSERT_EQ(tracker.expire(tracker_time(ms)), ms < 66000 ? Sessions{} : Sessions{one}) << ms;
+    }
+}
+
 // Each session is on the server with its number.
 std::uint64_t server_of(SessionId id) { return static_cast<std::uint64_t>(id); }
 
