@@ -215,6 +215,7 @@ void Agent::report_start() const {
 }
 
 coord::Task<void> Agent::stop(host::Ending ending) {
+    co_await groups_.self.core.send_agents_away();
     co_await parts_->stop(ending);
     status().stop();
 }

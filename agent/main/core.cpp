@@ -1,5 +1,6 @@
 #include "agent/main/core.hpp"
 
+#include "agent/base/net/within.hpp"
 #include "agent/discovery/registry/retired_host.hpp"
 #include "agent/main/options.hpp"
 #include "coord/base/encoding.hpp"
@@ -69,6 +70,10 @@ coord::ServerOptions Core::server_options(authority::HostMembership& membership)
         options.hosts->serve_http = serve_on(io_, serve_http_);
         options.hosts->serve_site = serve_on(io_, serve_site_);
     }
+    if (minds_silence())
+        options.on_silence = [this](coord::HostSilence silence) {
+            asio::post(io_, [this, silence = std::move(silence)] { on_silence_(silence); });
+        };
     gate_.emplace(permissions(config_));
     options.find_rights = [this](int socket, const coord::TlsPeer* certificate) {
         return gate_->meet(socket, certificate);
@@ -82,6 +87,9 @@ coord::ServerOptions Core::server_options(authority::HostMembership& membership)
 
 coord::ClientOptions Core::client_options() {
     auto options = agent::main::client_options(config_);
+    // The other agents get the mark of a dead server at about this time.
+    if (minds_silence())
+        options.kernel_silence_max = config_.guard.silent_after + std::chrono::milliseconds(150);
     if (foreign_) return options;
     options.connect = dialled_address;
     if (has_fallback()) options.tls = coord::ClientTls{config_.coord.tls.files, {}};
@@ -209,6 +217,18 @@ void Core::on_session_state(coord::SessionState state) {
 
 void Core::stop() {
     if (foreign_) foreign_->stop();
+}
+
+coord::Task<void> Core::send_agents_away() {
+    if (!embedded_) co_return;
+    auto sending = embedded_->server().send_agents_away();
+    const auto await = [](asio::io_context& io, coord::Task<void> work) -> coord::Task<bool> {
+        co_await asio::co_spawn(io, std::move(work), asio::use_awaitable);
+        co_return true;
+    };
+    // The core's thread may hang in a write.
+    auto sent = await(embedded_->io(), std::move(sending));
+    co_await net::within(io_, std::chrono::seconds(11), "send agents away", std::move(sent));
 }
 
 std::vector<coord::Metric> Core::metrics() const {

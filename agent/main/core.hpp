@@ -63,6 +63,14 @@ public:
     // `http` gets connections of the cluster's hosts to the HTTP API, and `site` those of other
     // sites. Call it before `io` runs.
     void serve(Serve http, Serve site);
+    // The same for hosts whose connections to the embedded core fall silent.
+    void on_silence(std::function<void(const coord::HostSilence&)> told) {
+        on_silence_ = std::move(told);
+    }
+    // False in a cluster without its own certificates, and with guard.silent_after = "0s".
+    [[nodiscard]] bool minds_silence() const {
+        return is_of_cluster_ && config_.guard.silent_after.count() > 0;
+    }
 
     // Waits until the embedded core has read its data and bound its sockets.
     void wait();
@@ -96,7 +104,8 @@ public:
     // Tells the gate which names belong to hosts: agents can write only under their own.
     void publish(const catalog::Publication& publication);
     void on_session_state(coord::SessionState state);
-    void stop();  // ends the queries to an existing ensemble
+    void stop();                           // ends the queries to an existing ensemble
+    coord::Task<void> send_agents_away();  // before a stop: see coord::Server
     void end() { embedded_.reset(); }
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
@@ -110,6 +119,7 @@ private:
     bool is_of_cluster_;  // its servers are in a cluster with an authority
     Serve serve_http_;
     Serve serve_site_;
+    std::function<void(const coord::HostSilence&)> on_silence_;
     overview::ServerClock clock_;
     std::optional<rights::CoreGate> gate_;  // on the core's thread
     std::unique_ptr<EmbeddedCore> embedded_;

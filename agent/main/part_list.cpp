@@ -10,6 +10,8 @@
 #include "agent/discovery/external/external_checks.hpp"
 #include "agent/discovery/registry/member_znode.hpp"
 #include "agent/discovery/registry/shutdown_drain.hpp"
+#include "agent/discovery/silent_hosts/marks.hpp"
+#include "agent/discovery/silent_hosts/silent_host_watch.hpp"
 #include "agent/discovery/sources/abandoned_sources.hpp"
 #include "agent/discovery/sources/tag_overrides.hpp"
 #include "agent/discovery/verdict/selection.hpp"
@@ -122,6 +124,17 @@ void add_stuck_master(const Identity& self, const Knowledge& known) {
                                      .leads = [&] { return self.core.status(true).leads; },
                                      .list_servers = self.core.server_list(),
                                      .find_server = find_server});
+}
+
+void add_silent_hosts(const Identity& self, const Knowledge& known) {
+    std::function<void(const std::string&)> on_marked;
+    if (self.follows_all()) {
+        auto& watch = self.parts.make<silent_hosts::SilentHostWatch>(
+            known.client, known.catalog, self.environment.prober, self.core.is_embedded());
+        self.core.on_silence([&watch](const auto& silence) { watch.take(silence); });
+        on_marked = [&watch](const auto& host) { watch.note_marked(host); };
+    }
+    self.parts.make<silent_hosts::Marks>(self.environment.io, known.catalog, std::move(on_marked));
 }
 
 void add_role_keeper(const Identity& self, const Knowledge& known, const OwnServices& own) {
@@ -269,6 +282,7 @@ void list_writers(const Groups& groups) {
             own.runner, known.catalog, known.clock_ms(), self.config.checks.keep_flapping_out});
     if (may_be_master || self.config.checks.external) add_external_checks(groups);
     parts.add(self.core);
+    if (self.core.minds_silence()) add_silent_hosts(self, known);
     parts.add(self.membership);
     parts.add(self.address);
     parts.add(own.reach);

@@ -259,11 +259,12 @@ void ServiceNames::report_left_out(Service& service) const {
     service.is_logged = lacks_instances || sums.left_out > 0;
 }
 
-// Zone transfers must be the same on all agents, so the draft prefers no zone.
+// Zone transfers must be the same on all agents, so the draft prefers no zone, and knows no silence.
 void ServiceNames::draft() {
     auto* const zone = compilation_.options.draft;
     auto question = compilation_.options.selection;
     question.zone.clear();
+    question.minds_silence = false;
     for (const auto& [key, drafted] : std::exchange(undrafted_, {})) {
         std::optional<ServiceRecords> before;
         if (drafted) {

@@ -57,10 +57,14 @@ struct ListChoice {
     std::shared_ptr<const Execution> execution = {};
     SiteScope sites = {};
 
+    [[nodiscard]] bool wants_healthy() const {
+        return execution || wanted.question.worst != agent::Health::critical;
+    }
+
     [[nodiscard]] bool takes(const ListItem& item) const {
         if (execution && !execution->asks_for(*item.instance)) return false;
-        const bool wants_healthy = execution || wanted.question.worst != agent::Health::critical;
-        if (wants_healthy && item.instance != nullptr && sites.is_out(*item.instance)) return false;
+        if (wants_healthy() && item.instance != nullptr && sites.is_out(*item.instance))
+            return false;
         if (item.instance != nullptr)
             return wanted.asks_for(*item.instance) &&
                    !wanted.hides(*item.instance, sites.site_of(*item.instance));
@@ -126,6 +130,8 @@ struct ListChoice {
         ListOrder order{{}, what == Listed::checks_in_state};
         if (!wanted.read.near.empty() && !execution)
             order.is_first = [this](const ListItem& item) { return is_near(item); };
+        if (what == Listed::service_entries && wants_healthy())
+            order.left_out = find_silent(list.sections);
         join_array(list, is_pretty && !execution, order);
     }
 
@@ -133,7 +139,8 @@ struct ListChoice {
     void finish_execution(List& list) const {
         thread_local std::mt19937 random(std::random_device{}());
         const auto is_first = [this](const ListItem& item) { return is_near(item); };
-        join_shuffled(list, {is_first, false, execution->limit}, random);
+        join_shuffled(
+            list, {is_first, false, execution->limit, find_silent(list.sections)}, random);
         wrap_array(list, execution->opening, execution->closing, is_pretty);
     }
 };

@@ -332,7 +332,7 @@ bool waits_for_sinks(const Api& api, const agent::catalog::InstanceView& instanc
         return false;
     const auto service = api.catalog.find_whole(instance.record.service());
     const auto is_answered = [](const auto& other) {
-        return is_in(agent::verdict::judge(other, {}));
+        return is_in(agent::verdict::judge(other, {})) && !other.is_silent();
     };
     return service && (service->abroad || std::ranges::any_of(service->instances, is_answered));
 }

@@ -14,7 +14,9 @@ namespace {
 constexpr std::size_t server_nodes_max = 100;
 
 std::size_t status_of(const agent::catalog::InstanceView& instance) {
-    return static_cast<std::size_t>(instance.state());
+    using agent::catalog::State;
+    const bool is_silent = instance.is_silent() && instance.state() < State::critical;
+    return static_cast<std::size_t>(is_silent ? State::critical : instance.state());
 }
 
 using TagUses = std::map<std::string_view, std::ptrdiff_t>;

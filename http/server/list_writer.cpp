@@ -1,6 +1,7 @@
 #include "http/server/list_writer.hpp"
 
 #include "agent/discovery/catalog/abroad.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -121,23 +122,37 @@ struct Stretch {
     std::string_view text = {};
 };
 
+bool is_listed(const ListSection::Row& row, const ListOrder& order) {
+    return row.size > 0 && !order.left_out.contains(row.item.instance);
+}
+
+bool comes_first(const ListSection::Row& row, const ListOrder& order) {
+    return row.size > 0 && order.is_first && order.is_first(row.item);
+}
+
+bool stays_whole(const ListSection& section, const ListOrder& order) {
+    return (!section.has_silent || order.left_out.empty()) &&
+           std::ranges::none_of(section.rows,
+                                [&](const auto& row) { return comes_first(row, order); });
+}
+
 std::vector<Stretch> put_first(const ListSections& sections, const ListOrder& order) {
     const auto service_of = [&](const ListSection::Row& row) {
         const auto* instance = row.item.instance;
         return order.is_by_service && instance != nullptr ? instance->record.service() : "";
     };
-    const auto moves = [&](const auto& row) { return row.size > 0 && order.is_first(row.item); };
     std::vector<Stretch> all;
     for (const auto& section : sections) {
         const auto& rows = section->rows;
         // A service with several sections shares none with another service.
-        if (std::ranges::none_of(rows, moves)) {
+        if (stays_whole(*section, order)) {
             all.push_back({service_of(rows.front()), false, section.get()});
             continue;
         }
         for (const auto& row : rows)
-            if (row.size > 0)
-                all.push_back({service_of(row), moves(row), {}, section->text_of(row)});
+            if (is_listed(row, order))
+                all.push_back(
+                    {service_of(row), comes_first(row, order), {}, section->text_of(row)});
     }
     for (auto from = all.begin(); from != all.end();) {
         const auto to = std::find_if(from, all.end(), [service = from->service](const auto& one) {
@@ -177,9 +192,18 @@ bool Recipe::is_large() const {
     return items > items_max;
 }
 
+std::set<const agent::catalog::InstanceView*> find_silent(const ListSections& sections) {
+    if (std::ranges::none_of(sections, &ListSection::has_silent)) return {};
+    std::vector<const agent::catalog::InstanceView*> listed;
+    for (const auto& section : sections)
+        for (const auto& row : section->rows)
+            if (row.size > 0) listed.push_back(row.item.instance);
+    return agent::verdict::find_silent(listed);
+}
+
 void join_array(List& list, bool is_pretty, const ListOrder& order) {
     ArrayPieces pieces;
-    if (!order.is_first) {
+    if (!order.is_first && order.left_out.empty()) {
         for (const auto& section : list.sections) pieces.add(*section);
         return pieces.finish(list, is_pretty);
     }
@@ -194,18 +218,17 @@ void join_array(List& list, bool is_pretty, const ListOrder& order) {
 
 void join_shuffled(List& list, const ListOrder& order, std::mt19937& random) {
     constexpr std::size_t shuffled_min = 500;
-    const auto moves = [&](const auto& row) { return row.size > 0 && order.is_first(row.item); };
     std::ranges::shuffle(list.sections, random);
     std::vector<Stretch> rows;
     std::vector<const ListSection*> whole;
     for (const auto& section : list.sections) {
-        if (order.limit == 0 && rows.size() >= shuffled_min &&
-            std::ranges::none_of(section->rows, moves)) {
+        if (order.limit == 0 && rows.size() >= shuffled_min && stays_whole(*section, order)) {
             whole.push_back(section.get());
             continue;
         }
         for (const auto& row : section->rows)
-            if (row.size > 0) rows.push_back({{}, moves(row), {}, section->text_of(row)});
+            if (is_listed(row, order))
+                rows.push_back({{}, comes_first(row, order), {}, section->text_of(row)});
     }
     std::ranges::shuffle(rows, random);
     std::ranges::stable_partition(rows, &Stretch::is_first);
@@ -307,6 +330,7 @@ void ListWriter::write_row() {
     if (text_.size() == begin) return text_.resize(end);
     row.begin = begin;
     row.size = text_.size() - begin;
+    if (row.item.instance != nullptr && row.item.instance->is_silent()) section_.has_silent = true;
 }
 
 void ListWriter::end_section() {

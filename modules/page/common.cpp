@@ -33,7 +33,7 @@ bool has_trait(const InstanceView& instance, const Trait& trait) {
 State state_of(const InstanceView& instance) {
     if (instance.is_drained()) return State::drained;
     if (instance.is_held()) return State::held;
-    if (!instance.is_healthy()) return State::failing;
+    if (!instance.is_healthy() || instance.is_silent()) return State::failing;
     return instance.health() == agent::Health::warning ? State::warning : State::passing;
 }
 

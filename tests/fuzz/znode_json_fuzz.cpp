@@ -3,6 +3,7 @@
 // The first octet says which: an instance (0), a node (1), a key (2), a host's drains (3), bulletins
 // and reports (4), an order and its turns (5), the small records of other rooms (6).
 
+#include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/record_json.hpp"
 #include "agent/base/model/service.hpp"
 #include "agent/cluster/authority/founding.hpp"
@@ -14,6 +15,7 @@
 #include "agent/discovery/external/check_book.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/recent_drains.hpp"
+#include "agent/discovery/silent_hosts/suspects.hpp"
 #include "agent/status/alerts/open_alerts.hpp"
 #include "agent/status/diagnosis/findings.hpp"
 #include "agent/status/journal/changes.hpp"
@@ -128,6 +130,7 @@ void show_overview(std::string_view lines) {
         if (number < part.size()) {
             take(part.at(number), line, bulletins);
             take(agent::bulletins::alerts_part, line, bulletins);
+            take("silent-host1", line, bulletins);
             agent::bulletins::may_replace(line, 7, 5);
             continue;
         }
@@ -219,6 +222,7 @@ void read_small_records(std::string_view text) {
         agent::overview::describe_full(facts->disks);
     if (const auto questions = agent::overview::decode_questions(text).value)
         expect(agent::overview::decode_questions(encode(*questions)).value == questions);
+    static_cast<void>(agent::decode_fields<agent::silent_hosts::Statement>(text));
     static_cast<void>(agent::overview::decode_question(text));
     static_cast<void>(agent::overview::decode_answers(text));
 }

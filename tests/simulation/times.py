@@ -41,7 +41,7 @@ class History(NamedTuple):
     def list_limits(self) -> dict[str, float]:
         """Returns the stated times, by their columns."""
         settings = DEFAULTS._replace(check=self.interval + self.timeout, hung=self.hung)
-        return {column: limit for column in TABLE[self.row] if (limit := settings.time(self.row, column)) < math.inf}
+        return {column: limit for column in TABLE[self.row] if (limit := settings.time(self.row, column, is_marked=True)) < math.inf}
 
     def list_settings(self) -> list[str]:
         return [name for name in DEFAULTS._fields if any(name in cell.split() for cell in TABLE[self.row].values())]

@@ -31,9 +31,11 @@ class Settings(NamedTuple):
     kept_out: float = 0  # `keep_flapping_out`
     patience: float = 1  # stretches all times, on a machine that is slow
 
-    def time(self, event: str, column: str) -> float:
-        """Returns infinity if nothing is promised."""
-        names = {"__builtins__": {}, "none": math.inf, "unseen": math.inf, **self._asdict()}
+    def time(self, event: str, column: str, is_marked: bool = False) -> float:
+        """Returns infinity if nothing is promised. `is_marked`: the conditions hold under which a lost host is marked as silent."""
+        names = {"__builtins__": {}, "none": math.inf, "unseen": math.inf, "silence": self.session + 8, **self._asdict()}
+        if is_marked and event == "lost":
+            names |= {"silence": 3, "wait": 0.2}
         return self.patience * eval(TABLE[event][column], names)
 
 

@@ -105,7 +105,7 @@ class Guarantees(unittest.TestCase):
         for row in common:
             _, event, *times = row.values()
             with self.subTest(event):
-                self.assertEqual(times, [f"{DEFAULTS.time(event, COLUMNS[title]):g}" for title in list(row)[2:]])
+                self.assertEqual(times, [f"{DEFAULTS.time(event, COLUMNS[title], is_marked=True):g}" for title in list(row)[2:]])
 
     def test_the_common_cases_have_the_default_settings(self) -> None:
         def default(table: str, key: str) -> float:

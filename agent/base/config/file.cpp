@@ -76,10 +76,20 @@ void read_http(TableReader& in, Config& config) {
     in.finish();
 }
 
+Kind<milliseconds> silence() {
+    return {R"("0s", or a duration from "2s" to "1m")", [](const toml::node& node) {
+                const auto read = duration(milliseconds(0), std::chrono::minutes(1)).convert(node);
+                const bool is_short =
+                    read > milliseconds(0) && read < GuardConfig::silent_after_min;
+                return is_short ? std::nullopt : read;
+            }};
+}
+
 void read_guard(TableReader& in, GuardConfig& guard) {
     in.take("share_percent", guard.share_percent, integer<unsigned>(1, 100));
     in.take("floor", guard.floor_percent, integer<unsigned>(0, 100));
     in.take("hold_max", guard.hold_max, duration(milliseconds(0), std::chrono::hours(24)));
+    in.take("silent_after", guard.silent_after, silence());
     in.finish();
 }
 

@@ -53,7 +53,7 @@ std::string health_path(const ServicesOptions& options, const std::string& name)
 // "critical for 3m12s: check tcp:8080: connection refused"
 std::string remark_on(const Console& console, const Instance& instance) {
     auto text = instance.rule;
-    if (text == instance.health && instance.since_ms > 0) {
+    if ((text == instance.health || text == "silent") && instance.since_ms > 0) {
         const std::chrono::milliseconds since(console.clock_ms() - instance.since_ms);
         const auto seconds = std::chrono::floor<std::chrono::seconds>(since);
         text += " for " + net::short_duration(std::max(seconds, std::chrono::seconds(0)));
@@ -67,7 +67,7 @@ Row row_of(const Console& console, const Instance& instance) {
             instance.id,
             instance.address,
             std::to_string(instance.port),
-            paint_health(console, instance.health),
+            paint_health(console, instance.rule == "silent" ? instance.rule : instance.health),
             join(instance.tags)};
 }
 

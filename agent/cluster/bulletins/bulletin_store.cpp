@@ -52,11 +52,11 @@ struct BulletinStore::State : std::enable_shared_from_this<State> {
                 1,
                 {.put = [this](const auto& znode) { read(znode); },
                  .removed = [this](auto path, auto) { forget(path); },
-                 .settled = [this](auto) { publish(); }}) {}
+                 .settled = [this](auto zxid) { publish(zxid); }}) {}
 
     void read(const coord::CachedZnode& znode);
     void forget(std::string_view path);
-    void publish();
+    void publish(coord::Zxid zxid);
     template <class Bulletin>
     void put(std::string_view part, Bulletin bulletin);
     coord::Task<void> write(std::string part);
@@ -96,8 +96,9 @@ void BulletinStore::State::forget(std::string_view path) {
     is_changed = true;
 }
 
-void BulletinStore::State::publish() {
+void BulletinStore::State::publish(coord::Zxid zxid) {
     if (!std::exchange(is_changed, false)) return;
+    known.changed_at = static_cast<std::int64_t>(zxid);
     const auto publication = std::make_shared<const Bulletins>(known);
     for (const auto& subscriber : subscribers) subscriber(publication);
 }

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/base/model/field_reader.hpp"
+#include "agent/base/model/service.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -38,6 +39,11 @@ std::string replace(Bulletin& known, std::string_view json, std::vector<Entry> B
     return {};
 }
 
+std::optional<std::string> find_server(std::string_view part) {
+    if (!part.starts_with(silent_prefix)) return std::nullopt;
+    return read_component(part.substr(silent_prefix.size()));
+}
+
 }  // namespace
 
 std::string encode(CoreBulletin bulletin) {
@@ -53,6 +59,9 @@ std::string encode(AlertsBulletin bulletin) {
     for (auto& alert : bulletin.alerts) alert.evidence.clear();  // It would take most of the room.
     return write(std::move(bulletin), &AlertsBulletin::alerts);
 }
+std::string encode(SilentBulletin bulletin) {
+    return write(std::move(bulletin), &SilentBulletin::hosts);
+}
 
 std::string take(std::string_view part, std::string_view json, Bulletins& to) {
     if (json.size() > bulletin_bytes_max) return "it is too large";
@@ -60,6 +69,8 @@ std::string take(std::string_view part, std::string_view json, Bulletins& to) {
     if (part == hosts_part) return replace(to.hosts, json, &HostsBulletin::absent);
     if (part == ill_part) return replace(to.ill, json, &IllBulletin::findings);
     if (part == alerts_part) return replace(to.alerts, json, &AlertsBulletin::alerts);
+    if (const auto server = find_server(part))
+        return replace(to.silent[*server], json, &SilentBulletin::hosts);
     return {};  // of a later release
 }
 
@@ -68,6 +79,7 @@ void drop(std::string_view part, Bulletins& from) {
     if (part == hosts_part) from.hosts = {};
     if (part == ill_part) from.ill = {};
     if (part == alerts_part) from.alerts = {};
+    if (const auto server = find_server(part)) from.silent.erase(*server);
 }
 
 bool may_replace(std::string_view there, std::int64_t written_at, std::int64_t fence) {

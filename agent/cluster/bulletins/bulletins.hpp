@@ -12,8 +12,10 @@
 #include "agent/base/model/fields.hpp"
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -179,11 +181,21 @@ struct AlertsBulletin {
     bool operator==(const AlertsBulletin&) const = default;
 };
 
+// Any server may write one, as an ephemeral znode: the master may be the silent host.
+struct SilentBulletin {
+    std::vector<std::string> hosts = {};
+    std::chrono::milliseconds after{};  // the server's guard.silent_after
+
+    bool operator==(const SilentBulletin&) const = default;
+};
+
 struct Bulletins {
     CoreBulletin core;
     HostsBulletin hosts;
     IllBulletin ill;
     AlertsBulletin alerts = {};
+    std::map<std::string, SilentBulletin> silent = {};  // by the node of its server
+    std::int64_t changed_at = 0;                        // the newest zxid that was read
 };
 
 inline constexpr std::string_view findings_root = "/roster/findings";
@@ -191,6 +203,7 @@ inline constexpr std::string_view core_part = "core";
 inline constexpr std::string_view hosts_part = "hosts";
 inline constexpr std::string_view ill_part = "ill";
 inline constexpr std::string_view alerts_part = "alerts";
+inline constexpr std::string_view silent_prefix = "silent-";  // and the server's node, escaped
 inline constexpr std::size_t bulletin_bytes_max = 32U << 10U;
 inline constexpr std::size_t bulletin_entries_max = 200;
 
@@ -199,6 +212,7 @@ std::string encode(CoreBulletin bulletin);
 std::string encode(HostsBulletin bulletin);
 std::string encode(IllBulletin bulletin);
 std::string encode(AlertsBulletin bulletin);
+std::string encode(SilentBulletin bulletin);
 
 // Stores the bulletin `part` in `to`. Returns the error, and then changes nothing; empty: none.
 std::string take(std::string_view part, std::string_view json, Bulletins& to);
@@ -304,6 +318,12 @@ constexpr auto fields_of(const Alert*) {
         Field{&Alert::is_down, {.znode = "down"}},
         Field{&Alert::key, {.znode = "key"}},
         Field{&Alert::is_told, {.znode = "told"}},
+    };
+}
+constexpr auto fields_of(const SilentBulletin*) {
+    return std::tuple{
+        Field{&SilentBulletin::hosts, {.znode = "hosts"}},
+        Field{&SilentBulletin::after, {.znode = "after"}},
     };
 }
 constexpr auto fields_of(const AlertsBulletin*) {

@@ -39,8 +39,15 @@ struct Place {
     // Says who did something. The name has the host that wrote it.
     [[nodiscard]] bool is_note() const { return is_any({"journal"}) && !item.empty(); }
     [[nodiscard]] bool is_of_node() const {
-        return is_any(
-            {"nodes", "stats", "sinks", "witnesses", "repairs", "placed", "failures", "checkers"});
+        return is_any({"nodes",
+                       "stats",
+                       "sinks",
+                       "witnesses",
+                       "repairs",
+                       "placed",
+                       "failures",
+                       "checkers",
+                       "suspects"});
     }
     // The znode of a service, whose data may list instances.
     [[nodiscard]] bool is_service_itself() const {

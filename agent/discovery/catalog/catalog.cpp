@@ -290,6 +290,14 @@ void Catalog::set_connected(bool connected) {
     if (!state_->is_stopped) state_->tree.set_connected(connected);
 }
 
+void Catalog::set_silent(HostNames hosts, coord::Zxid zxid) {
+    if (state_->tree.set_silent(std::move(hosts), zxid)) state_->settling.wake();
+}
+
+void Catalog::mark_silent(SavedCatalog& excerpt) const {
+    state_->tree.silent().mark(excerpt, options().clock_ms());
+}
+
 const CatalogOptions& Catalog::options() const { return state_->tree.options(); }
 
 bool Catalog::withholds_entry_of(std::string_view node) const {
@@ -330,6 +338,11 @@ std::vector<std::shared_ptr<const NodeView>> Catalog::list_nodes() const {
 std::optional<InstanceView> Catalog::find_instance(std::string_view node,
                                                    std::string_view id) const {
     return state_->tree.find_instance(node, id);
+}
+
+std::vector<InstanceView> Catalog::sample_instances_on(std::string_view node,
+                                                       std::size_t services_max) const {
+    return state_->tree.sample_instances_on(node, services_max);
 }
 
 coord::Task<coord::Result<void>> Catalog::reached(coord::Zxid zxid,

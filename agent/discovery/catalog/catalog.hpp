@@ -12,6 +12,7 @@
 //          limits.
 
 #include "agent/discovery/catalog/saved_catalog.hpp"
+#include "agent/discovery/catalog/silent_instances.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/metrics.hpp"
@@ -49,6 +50,9 @@ public:
     void stop();  // Nothing is published any more.
     // Call it with every state of the client's session. A change is published.
     void set_connected(bool connected);
+    // The hosts that count as silent from now on. `zxid`: when the servers have said so.
+    void set_silent(HostNames hosts, coord::Zxid zxid);
+    void mark_silent(SavedCatalog& excerpt) const;
 
     [[nodiscard]] const CatalogOptions& options() const;
     // Chooses what to follow. Null if the catalog follows all.
@@ -68,6 +72,9 @@ public:
     // Not a held one. It takes time for the services of the node.
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
                                                             std::string_view id) const;
+    // Returns one instance for each of the first services that the node has.
+    [[nodiscard]] std::vector<InstanceView> sample_instances_on(std::string_view node,
+                                                                std::size_t services_max) const;
     // Whether it cannot read the znode of this node, or of one of its instances: see CachedZnode.
     [[nodiscard]] bool withholds_entry_of(std::string_view node) const;
     // With its instances in other sites, if it has any.

@@ -288,6 +288,15 @@ void CatalogTree::removed_drained(std::string_view path, coord::Zxid zxid) {
     change_drains(*node, to_index(zxid));
 }
 
+bool CatalogTree::set_silent(HostNames hosts, coord::Zxid zxid) {
+    std::vector<std::string> changed;
+    std::ranges::set_symmetric_difference(hosts, silent_.names, std::back_inserter(changed));
+    for (const auto& host : changed) touch_services_of(host, to_index(zxid));
+    silent_.names = std::move(hosts);
+    silent_count_.set(silent_.names.size());
+    return !changed.empty();
+}
+
 // On hosts with an agent, the instances' own znodes have the drains.
 void CatalogTree::change_drains(const std::string& node, CatalogIndex at) {
     if (has_agent(find_node(node).get()) || !services_of_node_.contains(node)) return;
@@ -389,6 +398,21 @@ std::optional<InstanceView> CatalogTree::find_instance(std::string_view node,
         if (!found.empty()) return found.front();
     }
     return std::nullopt;
+}
+
+std::vector<InstanceView> CatalogTree::sample_instances_on(std::string_view node,
+                                                           std::size_t services_max) const {
+    std::vector<InstanceView> sample;
+    const auto found = services_of_node_.find(node);
+    if (found == services_of_node_.end()) return sample;
+    const auto& names = found->second;
+    for (auto name = names.begin(); name != names.end() && sample.size() < services_max;
+         name = std::upper_bound(name, names.end(), *name, std::less<>())) {
+        const auto service = find_service(**name);
+        const auto there = instances_of(service.get()).on_node(node);
+        if (!there.empty()) sample.push_back(there.front());
+    }
+    return sample;
 }
 
 void CatalogTree::save(SavedCatalog& to) const {
@@ -551,6 +575,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     auto held = guard_.apply(name, living, before, keep_lost(service, std::move(gone)), now);
     if (!held.empty()) living = living.changed({}, std::move(held));
     living = floor_.apply(name, std::move(living), before, now);
+    living = silent_.mark(std::move(living), before, options_.clock_ms());
     auto vacancies = find_vacancies(service.view.get(), living, now);
     if (!vacancies.empty()) vacancies_end_.emplace(vacancies.front().until, name);
     return service.view = std::make_shared<const ServiceView>(
@@ -633,6 +658,7 @@ bool CatalogTree::is_lost(const InstanceView& instance) {
 InstanceView CatalogTree::renewed(InstanceView instance) {
     const bool is_node_changed = changed_nodes_.contains(instance.record.node());
     const auto state = instance.state();
+    if (instance.is_silent() && instance.is_healthy()) instance.since_ms = options_.clock_ms();
     attach_node(instance);
     if (is_node_changed && state != instance.state() && instance.node) {
         instance.since_ms = instance.node->modified_ms;

@@ -11,6 +11,7 @@
 #include "agent/discovery/catalog/guard.hpp"
 #include "agent/discovery/catalog/listed_instances.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"
+#include "agent/discovery/catalog/silent_instances.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "coord/recipe/mirror.hpp"
 
@@ -60,6 +61,8 @@ public:
     // The next settled() publishes their changes.
     Guard& guard() { return guard_; }
     Guard& floor_tests() { return floor_.tests(); }
+    bool set_silent(HostNames hosts, coord::Zxid zxid);  // Returns whether they are others.
+    [[nodiscard]] const SilentHosts& silent() const { return silent_; }
     // Whether the agent that had registered a held instance has returned with its data.
     [[nodiscard]] bool is_agent_back(const InstanceView& instance) const;
     void set_connected(bool connected);
@@ -100,6 +103,8 @@ public:
     [[nodiscard]] const coord::Mirror<NodeView>::Entries& nodes() const { return nodes_.entries(); }
     [[nodiscard]] std::optional<InstanceView> find_instance(std::string_view node,
                                                             std::string_view id) const;
+    [[nodiscard]] std::vector<InstanceView> sample_instances_on(std::string_view node,
+                                                                std::size_t services_max) const;
     // Callable from any thread.
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
 
@@ -195,6 +200,7 @@ private:
 
     Guard guard_;
     Floor floor_;
+    SilentHosts silent_{options_.guard};
     std::set<std::pair<Guard::TimePoint, std::string>> vacancies_end_;  // with their services
 
     coord::MetricSet metrics_;
@@ -202,6 +208,8 @@ private:
     coord::Gauge instance_count_{
         metrics_, "roster_catalog_instances", "Service instances in the catalog."};
     coord::Gauge node_count_{metrics_, "roster_catalog_nodes", "Nodes in the catalog."};
+    coord::Gauge silent_count_{
+        metrics_, "roster_catalog_silent_hosts", "Hosts that the servers have marked as silent."};
     coord::Gauge published_index_{
         metrics_, "roster_catalog_index", "Index of the last published change."};
     coord::Counter publications_{metrics_,

@@ -256,6 +256,8 @@ void Guard::report(const Probe& probe, bool is_connected, TimePoint now) {
     loss.failures = 0;
     loss.next_probe =
         now + std::max<TimePoint::duration>(confirm_after, count() * confirm_after_each);
+    if (loss.instance.is_silent()) changed_.insert(probe.service);
+    loss.instance.set(Reason::silent, false);
     if (std::exchange(loss.is_held, true)) return;
     held_.add(1);
     changed_.insert(probe.service);

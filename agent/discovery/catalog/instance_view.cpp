@@ -107,7 +107,7 @@ void InstanceView::replace(const InstanceRecord& changed) {
 
 void InstanceView::set(Reason reason, bool applies) {
     const auto bit = 1U << static_cast<unsigned>(reason);
-    reasons_ = static_cast<std::uint8_t>(applies ? reasons_ | bit : reasons_ & ~bit);
+    reasons_ = (applies ? reasons_ | bit : reasons_ & ~bit) & 0x3FFU;
 }
 
 void InstanceView::read_settings() {

@@ -44,6 +44,7 @@ enum class Reason : std::uint8_t {
     maintenance,  // the same, and current clients should leave as well: see Drain::now
     starting,     // its checks have not passed since it came, or since they began anew
     kept,         // it has failed, but the floor keeps it in the answers: see Floor
+    silent,       // its host answers nobody, but its session has not ended yet: see SilentHosts
 };
 
 // The one word that outputs show for an instance. The first three are those of Health.
@@ -67,8 +68,10 @@ public:
 
     // It is neither critical nor drained.
     [[nodiscard]] bool is_healthy() const { return health() != Health::critical; }
-    // It is healthy and not held, so it can take the clients of another instance.
-    [[nodiscard]] bool counts_as_capacity() const { return is_healthy() && !is_held(); }
+    // It is healthy, and its host is neither lost nor silent. So it can take the clients of another.
+    [[nodiscard]] bool counts_as_capacity() const {
+        return is_healthy() && !is_held() && !is_silent();
+    }
     // Its program may be running, and a fallback may put it into the answers at any moment.
     [[nodiscard]] bool may_get_clients() const { return !is_drained() && !has(Reason::stopped); }
     // It is critical, and not on purpose.
@@ -79,6 +82,7 @@ public:
     [[nodiscard]] bool is_held() const { return hold_ != Hold::none; }
     [[nodiscard]] bool is_starting() const { return has(Reason::starting); }
     [[nodiscard]] bool is_kept() const { return has(Reason::kept); }
+    [[nodiscard]] bool is_silent() const { return has(Reason::silent); }
     // Only checks that may be wrong keep it out.
     [[nodiscard]] bool may_be_failing_wrongly() const;
     // It would be at least this healthy if its agent did not keep it out for flapping.
@@ -125,7 +129,7 @@ private:
     bool has_settings_ : 1 = false;
     bool has_priority_ : 1 = false;
     bool fails_open_ : 1 = false;
-    std::uint8_t reasons_ = 0;  // a bit for each Reason
+    unsigned reasons_ : 10 = 0;  // a bit for each Reason
     std::uint16_t priority_ = 1;
 };
 

@@ -139,7 +139,9 @@ LocalAnswers::View LocalAnswers::mark_unreachable(const View& service) const {
     std::vector<const InstanceView*> failing;
     Health best = Health::critical;  // of the others
     std::set<std::string_view, catalog::FoldedOrder> their_tags;
-    for (const auto& choice : verdict::select(*service, rules_.question)) {
+    auto question = rules_.question;
+    question.minds_silence = false;  // What this host sees itself counts for more.
+    for (const auto& choice : verdict::select(*service, question)) {
         const auto& instance = *choice.instance;
         const bool is_reserve = is_in_reserve(choice, rules_.question);
         if (!is_reserve && (!is_in(choice.rule) || choice.rule == verdict::Rule::stand_by))

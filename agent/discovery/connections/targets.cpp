@@ -48,7 +48,10 @@ std::vector<verdict::Choice> select_tagged(const catalog::ServiceView& service,
 std::optional<RankedTarget> rank_target(const verdict::Choice& choice,
                                         const catalog::OfferedPort& at,
                                         const TargetRules& rules) {
-    if (!verdict::is_in(choice.rule) || choice.rule == verdict::Rule::stand_by) return std::nullopt;
+    // The instance that has taken its place may lack an IPv4 address, or this port.
+    const bool is_silent = choice.rule == verdict::Rule::silent;
+    if (!is_silent && (!is_in(choice.rule) || choice.rule == verdict::Rule::stand_by))
+        return std::nullopt;
     const auto& instance = *choice.instance;
     boost::system::error_code other;
     const auto ipv4 = boost::asio::ip::make_address_v4(at.addresses(instance)[0], other);
@@ -59,8 +62,9 @@ std::optional<RankedTarget> rank_target(const verdict::Choice& choice,
     const auto& unreachable = rules.unreachable.endpoints;
     const bool is_unreachable = unreachable.contains({ipv4, at.port}) ||
                                 unreachable.contains({ipv4, instance.record.port()});
-    return RankedTarget{{ipv4.to_uint(), at.port, std::max<std::uint16_t>(weight, 1)},
-                        {is_unreachable, choice.priority, weight == 0}};
+    return RankedTarget{
+        {ipv4.to_uint(), at.port, std::max<std::uint16_t>(weight, 1)},
+        {is_unreachable || is_silent, is_silent ? UINT16_MAX : choice.priority, weight == 0}};
 }
 
 std::optional<RankedTarget> rank_target(const verdict::Choice& choice, const TargetRules& rules) {

@@ -145,6 +145,7 @@ struct Following::State : std::enable_shared_from_this<State> {
             reply != nullptr
                 ? catalog::decode_catalog(reply->body)
                 : Parsed<catalog::SavedCatalog>{{}, std::get<net::HttpFailure>(answer).message};
+        if (excerpt.value) self->catalog.mark_silent(*excerpt.value);
         if (excerpt.value)
             self->take(subject, *excerpt.value, asked_at);
         else

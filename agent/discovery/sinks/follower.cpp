@@ -57,6 +57,12 @@ find_active_site(const std::shared_ptr<const catalog::ServiceView>& view) {
     return view && view->abroad && view->abroad->rule ? view->abroad->rule->active : std::nullopt;
 }
 
+bool has_change_of_silence(const catalog::Change<catalog::ServiceView>& service) {
+    return std::ranges::any_of(catalog::changed_instances(service), [](const auto& one) {
+        return one.before && one.after && one.before->is_silent() != one.after->is_silent();
+    });
+}
+
 }  // namespace
 
 Follower::Follower(boost::asio::io_context& io,
@@ -142,9 +148,11 @@ void Follower::take(const catalog::Publication& publication) {
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (!follows(config_.services, name)) continue;
-        if (note(name, change.after)) mark_stale(name);
+        const bool is_news = note(name, change.after);
+        if (is_news) mark_stale(name);
         // The balancer must have left the old primary before other clients find the new one.
-        if (find_active_site(change.before) != find_active_site(change.after)) {
+        if (find_active_site(change.before) != find_active_site(change.after) ||
+            (is_news && has_change_of_silence(change))) {
             pace_.hurry();
             timer_.cancel();
         }

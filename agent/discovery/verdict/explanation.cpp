@@ -60,6 +60,8 @@ std::string explain_site(const Choice& choice) {
 }  // namespace
 
 Choice by_state(const InstanceView& instance) {
+    if (instance.is_silent() && instance.state() == catalog::State::passing)
+        return {.instance = &instance, .rule = Rule::silent};
     constexpr std::array rules{
         Rule::chosen, Rule::warning, Rule::critical, Rule::maintenance, Rule::draining, Rule::held};
     return {.instance = &instance, .rule = rules.at(static_cast<std::size_t>(instance.state()))};
@@ -69,6 +71,8 @@ std::string explain(const Choice& choice) {
     const auto& instance = *choice.instance;
     switch (choice.rule) {
         case Rule::chosen:
+            if (instance.is_silent())
+                return "its host is silent, but no other instance can take its place";
             if (instance.is_kept())
                 return "the floor keeps it in the answers: " + explain_health(instance);
             return instance.is_only_flapping(Health::warning)
@@ -90,6 +94,7 @@ std::string explain(const Choice& choice) {
         case Rule::next_site:
         case Rule::other_site:
         case Rule::site_drained: return explain_site(choice);
+        case Rule::silent: return std::string(host_is_silent);
     }
     return "";
 }

@@ -22,6 +22,7 @@ struct Question {
     unsigned zone_healthy_percent_min = 50;
     catalog::Where where = {};  // Zones count only while no other site is in the answer.
     std::vector<std::string> ignored_checks = {};  // by id, as prepared queries name them
+    bool minds_silence = true;                     // false: the instances of silent hosts stay
 };
 
 // Returns the question for a DNS query of a service's plain name, on an agent in `zone`.

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <map>
 
 namespace agent::verdict {
@@ -122,6 +123,26 @@ void level_priorities(std::vector<Choice>& choices) {
     }
 }
 
+// Silence is early evidence. So it never empties an answer, and gives no clients to a stand-by.
+// Returns whether it has taken any instance out.
+bool leave_out_silent(std::vector<Choice>& choices) {
+    const auto is_silent = [](const Choice& one) {
+        return one.instance->is_silent() && is_in(one.rule);
+    };
+    if (std::ranges::none_of(choices, is_silent)) return false;
+    unsigned least = UINT_MAX;  // the priority of those that can take the clients
+    for (const auto& choice : choices)
+        if (is_in(choice.rule) && !is_silent(choice) && weight_of(*choice.instance) > 0)
+            least = std::min<unsigned>(least, choice.priority);
+    bool has_left_out = false;
+    for (auto& choice : choices) {
+        if (!is_silent(choice) || choice.priority < least) continue;
+        choice.rule = Rule::silent;
+        has_left_out = true;
+    }
+    return has_left_out;
+}
+
 // Priority comes before zone: a stand-by also waits for the instances of other zones.
 void rank(std::vector<Choice>& choices, bool by_zone) {
     std::uint16_t least = UINT16_MAX;
@@ -148,7 +169,7 @@ void rank(std::vector<Choice>& choices, bool by_zone) {
 }  // namespace
 
 std::string_view format(Rule rule) {
-    constexpr std::array<std::string_view, 12> names{"chosen",
+    constexpr std::array<std::string_view, 13> names{"chosen",
                                                      "held",
                                                      "other zone",
                                                      "stand-by",
@@ -159,7 +180,8 @@ std::string_view format(Rule rule) {
                                                      "draining",
                                                      "next site",
                                                      "other site",
-                                                     "site drained"};
+                                                     "site drained",
+                                                     "silent"};
     return names.at(static_cast<std::size_t>(rule));
 }
 
@@ -170,6 +192,17 @@ bool is_healthy_enough(const InstanceView& instance, const Question& question) {
 Rule judge(const InstanceView& instance, const Question& question) {
     const auto rule = judge_without_fallback(instance, question);
     return is_unhealthy(rule) && instance.is_kept() ? Rule::chosen : rule;
+}
+
+std::set<const InstanceView*> find_silent(const std::vector<const InstanceView*>& list) {
+    std::vector<Choice> choices;
+    choices.reserve(list.size());
+    for (const auto* instance : list) choices.push_back({instance, instance->priority()});
+    leave_out_silent(choices);
+    std::set<const InstanceView*> silent;
+    for (const auto& choice : choices)
+        if (choice.rule == Rule::silent) silent.insert(choice.instance);
+    return silent;
 }
 
 std::size_t count_vacant(const ServiceView& service,
@@ -201,6 +234,8 @@ void select(std::vector<Choice>& choices, const Question& question, std::size_t 
         by_zone = false;
         level_priorities(choices);
     }
+    if (question.minds_silence && leave_out_silent(choices))
+        by_zone = by_zone && prefers_zone(choices, question, vacant);
     rank(choices, by_zone);
 }
 

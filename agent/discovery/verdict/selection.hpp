@@ -6,7 +6,7 @@
 //          Each handles order and filter expressions itself.
 // Thread:  any; pure functions.
 // Holds:   the steps have a fixed order: each instance by itself, the fallback, the sites, the
-//          priorities, and the zone. A drained instance is in no answer.
+//          priorities, silent hosts, and the zone. A drained instance is in no answer.
 
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,7 @@ enum class Rule : std::uint8_t {
     next_site,   // its site is the first that would stand in; a backup for balancers
     other_site,  // its site is not needed, or is lost
     site_drained,
+    silent,  // its host is silent, and another instance takes its place
 };
 
 constexpr bool is_in(Rule rule) { return rule <= Rule::stand_by; }
@@ -63,6 +65,9 @@ struct Offered {
 bool is_healthy_enough(const catalog::InstanceView& instance, const Question& question);
 // Decides about an instance by itself, as HTTP lists do. Of the fallbacks, only the floor applies.
 Rule judge(const catalog::InstanceView& instance, const Question& question);
+// Returns which instances of a list are left out because their hosts are silent.
+std::set<const catalog::InstanceView*>
+find_silent(const std::vector<const catalog::InstanceView*>& list);
 // Returns the lists that the question is about: that of this site, then the others in their order.
 std::vector<Offered> find_offered(const catalog::ServiceView& service, const catalog::Where& where);
 // Appends the instances of these lists in their order.

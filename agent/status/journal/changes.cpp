@@ -81,11 +81,16 @@ std::string why_health(const InstanceView& before, const InstanceView& after) {
 // "passing", "draining", …
 std::string_view state_of(const InstanceView& instance) {
     if (instance.is_drained()) return format(verdict::by_state(instance).rule);
-    return format(journal_health(instance));
+    const auto health = journal_health(instance);
+    return instance.is_silent() && health != Health::critical ? format(verdict::Rule::silent)
+                                                              : format(health);
 }
 
 std::string why_state(const InstanceView& before, const InstanceView& after) {
     if (after.is_drained()) return explain(verdict::by_state(after));
+    if (after.is_silent() != before.is_silent() && after.health() == before.health())
+        return after.is_silent() ? std::string(verdict::host_is_silent)
+                                 : "its host is no longer marked as silent";
     return before.is_drained() ? "" : why_health(before, after);
 }
 
@@ -320,7 +325,8 @@ struct Changes::Step {
         if (from != to) {
             auto entry = about(service, after, new_state);
             entry.time_ms = after.since_ms;
-            entry.index = changed_at(before, after);
+            const bool is_of_mark = before.is_silent() != after.is_silent();
+            entry.index = is_of_mark ? number(service.index) : changed_at(before, after);
             entry.from = from;
             entry.to = to;
             entry.why = why_state(before, after);

@@ -52,6 +52,7 @@ Worst describe(const InstanceView& instance, Now now) {
 std::size_t
 count_serving(std::vector<Choice>& unwell, std::size_t well, verdict::Question question) {
     question.minds_meta = well == 0;  // Otherwise no fallback is needed.
+    question.minds_silence = false;
     select(unwell, question);
     const auto serves = [](const auto& each) {
         return is_in(each.rule) && each.instance->is_healthy();

@@ -8,7 +8,7 @@ import {clock, minuteOf, now} from './words.js';
 
 const COLUMNS = 150;
 const TONES = ['failing', 'warning', 'drained', 'lost']; // from the bottom up
-const TONE_OF_STATE = {critical: 0, warning: 1, draining: 2, maintenance: 2};
+const TONE_OF_STATE = {critical: 0, silent: 0, warning: 1, draining: 2, maintenance: 2};
 
 export const isRelease = entry => entry.Kind === 'instance' && ['changed', 'registered'].includes(entry.Change);
 

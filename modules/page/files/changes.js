@@ -17,6 +17,7 @@ const PLURALS = {is: 'are', was: 'were', fails: 'fail', warns: 'warn'};
 
 const STATES = {
   critical: ['failing', 'fails'],
+  silent: ['failing', 'is silent'],
   warning: ['warning', 'warns'],
   passing: ['well', 'is healthy again'],
   draining: ['drained', 'is drained'],

@@ -121,14 +121,25 @@ REPLACE(int, getpeername, (int number, void* into, ::socklen_t* size)) {
     });
 }
 
+static ::tcp_info describe(const Stream& stream) {
+    const auto silence = (now() - stream.heard.value_or(now())) / std::chrono::milliseconds(1);
+    ::tcp_info info{};
+    info.tcpi_last_ack_recv = info.tcpi_last_data_recv = static_cast<std::uint32_t>(silence);
+    info.tcpi_retransmits = info.tcpi_backoff =
+        static_cast<std::uint8_t>(std::min(stream.retries(), 9));
+    info.tcpi_rto = 200'000U << info.tcpi_backoff;
+    return info;
+}
+
 // Other options change nothing that a simulation could show.
 REPLACE(int, setsockopt, (int number, int level, int name, const int* value, ::socklen_t)) {
     const auto stream = find_socket<Stream>(number);
     if (!stream) return 0;
     const auto is = [&](int of, int option) { return level == of && name == option; };
     if (is(SOL_SOCKET, SO_LINGER)) stream->resets_at_close = value[0] != 0 && value[1] == 0;
+    if (is(SOL_SOCKET, SO_MAX_PACING_RATE)) stream->is_test = true;
     if (is(SOL_SOCKET, SO_KEEPALIVE) && *value != 0) stream->keep_alive();
-    if (is(IPPROTO_TCP, TCP_KEEPIDLE)) stream->keepalive_idle = std::chrono::seconds(*value);
+    if (is(IPPROTO_TCP, TCP_KEEPIDLE)) stream->set_keepalive_idle(std::chrono::seconds(*value));
     if (is(IPPROTO_TCP, TCP_USER_TIMEOUT)) stream->patience = std::chrono::milliseconds(*value);
     return 0;
 }
@@ -139,6 +150,9 @@ REPLACE(int, getsockopt, (int number, int level, int name, void* into, ::socklen
             return copy_out(std::exchange(socket.error, 0), into, size);
         if (level == SOL_SOCKET && name == SO_PEERCRED)
             return copy_out(::ucred{0, ::geteuid(), ::getegid()}, into, size);
+        const auto* const stream = dynamic_cast<const Stream*>(&socket);
+        if (level == IPPROTO_TCP && name == TCP_INFO && stream != nullptr && !stream->is_unix)
+            return copy_out(describe(*stream), into, size);
         return ENOPROTOOPT;
     });
 }

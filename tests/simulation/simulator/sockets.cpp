@@ -215,13 +215,12 @@ void Stream::reset(int why) {
 
 void Stream::keep_alive() {
     // Programs set the time after they have switched this on.
-    after({}, [this, keep = shared_from_this()] {
-        if (is_closed || keepalive_idle >= std::chrono::hours(1)) return;
-        later(keepalive_idle, [this] {
-            if (!is_closed && heard.value_or(Time()) + keepalive_idle <= now()) probe();
-            keep_alive();
-        });
-    });
+    if (!std::exchange(keeps_alive_, true)) later({}, [this] { await_idle(); });
+}
+
+void Stream::set_keepalive_idle(Time idle) {
+    keepalive_idle = idle;
+    if (keeps_alive_ && heard && *heard + idle <= now()) send_keepalive();
 }
 
 // ---- TCP on the wire
@@ -229,6 +228,27 @@ void Stream::keep_alive() {
 void Stream::later(Time delay, std::function<void()> work) {
     after(delay, [this, keep = shared_from_this(), call = std::move(work)] {
         if (state_ != State::failed && !is_of_earlier_boot()) call();
+    });
+}
+
+void Stream::await_idle() {
+    if (is_closed || keepalive_idle >= std::chrono::hours(1)) return;
+    const auto due = heard.value_or(now()) + keepalive_idle;
+    if (due <= now()) send_keepalive();
+    later(due > now() ? due - now() : keepalive_idle, [this] { await_idle(); });
+}
+
+// Unlike data, a probe is not retransmitted, and does not count as a sign of life at the peer.
+void Stream::send_keepalive() {
+    if (!is_open() || is_sending_) return;
+    if (now() - heard.value_or(now()) >= patience) return fail(ETIMEDOUT);
+    later(2 * draw_latency(host, remote->ip), [this] {
+        const auto fate = decide_fate_to_peer();
+        if (fate == Fate::reset) return fail(ECONNRESET);
+        if (fate != Fate::arrives || decide_fate_from_peer() != Fate::arrives) return;
+        const auto peer = peer_.lock();
+        if (!peer || !peer->is_open() || peer->is_of_earlier_boot()) return fail(ECONNRESET);
+        heard = now();
     });
 }
 
@@ -247,7 +267,7 @@ Fate Stream::decide_fate_from_peer() const {
 }
 
 void Stream::fail(int why) {
-    if (is_connecting() && !is_unix && host.failed_connects)
+    if (is_connecting() && !is_unix && !is_test && host.failed_connects)
         host.failed_connects->emplace(remote->ip, remote->port);
     if (std::exchange(state_, State::failed) == State::failed) return;
     error = why;
@@ -260,6 +280,7 @@ std::shared_ptr<Stream> Stream::make_peer(Host& on) {
     peer->local = *remote;
     peer->remote = local;
     peer->state_ = State::open;
+    peer->heard = now();
     peer->peer_ = std::static_pointer_cast<Stream>(shared_from_this());
     peer_ = peer;
     return peer;

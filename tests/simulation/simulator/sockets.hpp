@@ -100,12 +100,17 @@ public:
 
     [[nodiscard]] bool is_open() const { return state_ == State::open; }
     [[nodiscard]] bool is_connecting() const { return state_ == State::connecting; }
-    [[nodiscard]] bool retransmits() const { return retries_ > 0; }
+    [[nodiscard]] bool retransmits() const { return retries_ > 0 && !is_test; }
+
+    [[nodiscard]] int retries() const { return retries_; }
+    // As TCP_KEEPIDLE does, it sends a probe at once if the connection has been idle for so long.
+    void set_keepalive_idle(Time idle);
 
     std::deque<std::shared_ptr<Stream>> backlog;  // of a listener
     std::string inbox;
     std::optional<Time> heard;     // when the peer's last segment came
     bool is_of_program = false;    // The driver has opened it.
+    bool is_test = false;          // see host::mark_as_test()
     bool resets_at_close = false;  // SO_LINGER
     Time keepalive_idle = std::chrono::hours(2);
     Time patience = std::chrono::seconds(924);  // TCP_USER_TIMEOUT
@@ -116,6 +121,8 @@ private:
     void later(Time delay, std::function<void()> work);
     [[nodiscard]] Fate decide_fate_to_peer() const;
     [[nodiscard]] Fate decide_fate_from_peer() const;
+    void await_idle();
+    void send_keepalive();
     void attempt_handshake();
     std::shared_ptr<Stream> make_peer(Host& on);
     void send_more();
@@ -127,6 +134,7 @@ private:
     bool is_client_ = false;
     std::weak_ptr<Stream> peer_;
     std::string outbox_;
+    bool keeps_alive_ = false;
     bool is_sending_ = false;
     bool is_delivered_ = false;  // the segment on its way, but its acknowledgment was lost
     bool wants_to_end_ = false;

@@ -2,7 +2,7 @@
 // [guard] of roster.toml: which instances stay in the answers when many go or fail together.
 //
 // Fed by:  file.cpp.
-// Read by: Guard, Floor, and the sources.
+// Read by: Guard, Floor, Marks, and the sources.
 // Thread:  any; a value.
 
 #include <chrono>
@@ -15,6 +15,9 @@ struct GuardConfig {
     unsigned share_percent = 30;
     std::chrono::milliseconds hold_max{600'000};  // 0: none are kept
     unsigned floor_percent = 0;  // of a service's instances stay though their checks fail
+    // A silent host leaves the answers after about this time. 0: only when its session ends.
+    std::chrono::milliseconds silent_after = silent_after_min;
+    static constexpr std::chrono::milliseconds silent_after_min{2000};
 
     // Whether a complete list lacks so many of `all` instances that it may be wrong.
     [[nodiscard]] bool doubts(std::size_t missing, std::size_t all) const {

@@ -58,6 +58,7 @@ TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) 
                             "/roster/stats/host%201",
                             "/roster/sinks/host%201",
                             "/roster/witnesses/host%201",
+                            "/roster/suspects/host%201",
                             "/roster/namesakes/1a@host%201",
                             "/roster/clock/host2",
                             "/services/web/1@host%201",
@@ -74,6 +75,7 @@ TEST(ZnodeRules, an_agent_writes_what_is_of_its_node_and_what_all_agents_share) 
     for (const auto* other : {"/roster/stats/host2",
                               "/roster/sinks/host2",
                               "/roster/witnesses/host2",
+                              "/roster/suspects/host2",
                               "/roster/namesakes/1a@host2",
                               "/roster/checkers/host2",
                               "/roster/failures/host2"})
@@ -98,8 +100,10 @@ TEST(ZnodeRules, only_agents_of_servers_write_tokens_and_ask_hosts) {
     auto server = agent_of("host1");
     server.is_server = true;
 
-    for (const auto* path :
-         {"/roster/acl/token-x", "/roster/asks/host1", "/roster/deadlines/elapsed"}) {
+    for (const auto* path : {"/roster/acl/token-x",
+                             "/roster/asks/host1",
+                             "/roster/deadlines/elapsed",
+                             "/roster/findings/silent-host1"}) {
         EXPECT_EQ(allowed(server, path), "rcwd") << path;
         EXPECT_EQ(allowed(agent_of("host1"), path), "r") << path;
     }

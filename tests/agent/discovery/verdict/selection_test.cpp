@@ -73,6 +73,29 @@ TEST(Select, takes_an_instance_that_is_kept_out_for_flapping_back_if_it_is_the_l
     EXPECT_EQ(rule_beside(Health::passing, Health::passing, {.tags = {"primary"}}), Rule::chosen);
 }
 
+TEST(Select, leaves_a_silent_instance_out_only_for_one_that_can_take_its_place) {
+    const auto rules_beside = [](const Instance& other) {
+        auto service =
+            *support::make_service("web", {{.node = selection_host, .zone = "a"}, other});
+        support::edit(service)->front().set(catalog::Reason::silent);
+        const auto choices = select(service, {.minds_meta = true, .zone = "a"});
+        return Rules{std::string(format(choices[0].rule)), std::string(format(choices[1].rule))};
+    };
+
+    EXPECT_EQ(rules_beside({.node = selection_host, .zone = "a"}), (Rules{"silent", "chosen"}));
+    EXPECT_EQ(rules_beside({.node = selection_host, .zone = "b"}), (Rules{"silent", "chosen"}));
+    EXPECT_EQ(rules_beside({.node = selection_host, .meta = {{"dns-priority", "2"}}}),
+              (Rules{"chosen", "stand-by"}));
+    EXPECT_EQ(rules_beside({.node = selection_host, .draining = true}),
+              (Rules{"chosen", "draining"}));
+    EXPECT_EQ(rules_beside({.node = selection_host, .health = Health::warning, .weights = {1, 0}}),
+              (Rules{"chosen", "other zone"}));
+    EXPECT_EQ(rules_beside({.node = selection_host,
+                            .health = Health::critical,
+                            .meta = {{"dns-none-healthy", "all"}}}),
+              (Rules{"chosen", "critical"}));
+}
+
 TEST(Select, wants_every_tag_of_the_question) {
     const std::vector<Instance> all{{.node = selection_host, .tags = {"a", "b"}},
                                     {.node = selection_host, .tags = {"a"}}};
