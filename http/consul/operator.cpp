@@ -104,6 +104,9 @@ std::vector<agent::bulletins::CoreServer> judge_servers(const Api& api,
         for (auto& server : core)
             if (told.is_stuck && told.address == server.address)
                 server.is_stuck = server.is_late = true;
+    for (auto& server : core)
+        if (const auto host = api.catalog.find_node(server.node))
+            agent::overview::note_stuck_disk(host->record, server);
     return core;
 }
 
@@ -208,10 +211,11 @@ CoordStatus status_of_core(const Api& api) {
 
 // This server's data and its list of servers are old, though the core works.
 Response refuse_cut_off(const std::string& stand_in) {
-    return plain(503,
-                 "this host's server has lost the leader or has a full disk, but the core works: "
-                 "run this on " +
-                     stand_in);
+    return plain(
+        503,
+        "this host's server has lost the leader or cannot write to its disk, but the core works: "
+        "run this on " +
+            stand_in);
 }
 
 }  // namespace

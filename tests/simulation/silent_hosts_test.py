@@ -2,6 +2,7 @@
 """With default settings, a dead host leaves all answers within its times, whatever its role is, and a living host never does."""
 
 import asyncio
+import json
 import os
 import statistics
 import tempfile
@@ -100,6 +101,9 @@ class DeadHosts(unittest.TestCase):
     def test_a_host_that_boots_stays_out_until_its_program_listens(self):
         async def script(world):
             host = world.hosts[-1]
+            for port in (53, 9999):  # Their TCP ports are closed anyway.
+                await host.ask("PUT", "/v1/agent/service/register", json.dumps({"Name": f"udp{port}", "Port": port}))
+            await asyncio.sleep(65)
             host.power_off()
             await time_until(world, host, False)
             host.instances[0].change(state="ended")

@@ -60,6 +60,7 @@ class SlowServers(unittest.TestCase):
             wait_until("another server leads", lambda: other.works() and other.leader() not in ("", stuck.address), 30, every=0.2)
             wait_until("only that server may be stopped", lambda: f"at a time: {stuck.name}\n" in other.roster("servers").stdout, every=0.2)
             wait_until("status names it", lambda: [line["Name"] for line in other.lines() if line["Problem"] == "disk_stuck"] == [stuck.name], 30, every=0.2)
+            self.assertEqual(other.request("GET", "/v1/roster/overview").json()["Core"]["MayFail"], 0)
             self.expect_all_sessions()
 
             self.delay_syncs(stuck, 0)

@@ -45,8 +45,10 @@ void Marks::publish(const bulletins::Bulletins& bulletins) {
 
 void Marks::apply() {
     const auto now = std::chrono::steady_clock::now();
-    if (now >= outdated_at_) return catalog_.set_silent({}, changed_at_);
-    if (outdated_at_ != coord::Loop::Time::max()) applying_.wake_at(outdated_at_);
+    if (now >= outdated_at_)
+        counts_from_.clear();
+    else if (outdated_at_ != coord::Loop::Time::max())
+        applying_.wake_at(outdated_at_);
     catalog::HostNames silent;
     for (const auto& [host, from] : counts_from_) {
         if (from <= now)

@@ -5,6 +5,7 @@
 #include "agent/cluster/authority/credentials.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace agent::silent_hosts {
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::size_t services_max = 16;  // of one host, whose instances are looked at
 constexpr std::size_t places_max = 4;
-constexpr std::size_t tries_min = 3;  // because a packet may be lost
+constexpr std::size_t tries = places_max;  // also of fewer places, because a packet may be lost
 constexpr std::size_t new_hosts_at_once = 10;
 constexpr std::chrono::milliseconds step{100};
 constexpr std::chrono::minutes repeated_every{1};
@@ -118,14 +119,19 @@ void OpenPorts::try_next() {
 coord::Task<void> OpenPorts::try_host(std::string host, coord::Loop::Run run) {
     if (run.has_ended()) co_return;
     const auto places = list_places(catalog_, host);
-    for (std::size_t i = 0; !places.empty() && i < std::max(places.size(), tries_min); ++i) {
+    std::optional<Reached> best;
+    for (std::size_t i = 0; !places.empty() && i < (best ? places.size() : tries); ++i) {
         const host::PortTest test{places[i % places.size()], knock_timeout, host::Approach::knock};
         const auto result = co_await prober_.test(test);
         if (run.has_ended() || !catalog_.find_node(host)) co_return;
         if (result.answer < host::PortAnswer::refused) continue;
-        open_.insert_or_assign(host, Reached{test.to, result.answer == host::PortAnswer::refused});
-        reached_.set(open_.size());
-        co_return;
+        best = {test.to, result.answer == host::PortAnswer::refused};
+        if (!best->has_refused)
+            break;  // Only an open port tells a host that works from one that boots.
+    }
+    if (best) {
+        open_.insert_or_assign(host, std::move(*best));
+        co_return reached_.set(open_.size());
     }
     const auto known = open_.find(host);
     if (known != open_.end() && std::exchange(known->second.has_failed, true)) forget(host);

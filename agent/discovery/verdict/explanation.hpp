@@ -13,8 +13,7 @@
 
 namespace agent::verdict {
 
-inline constexpr std::string_view host_is_silent =
-    "its host does not answer, or has often failed to lately";
+inline constexpr std::string_view host_is_silent = "its host has stopped answering";
 
 // Returns the choice that describes the instance's own state, whatever the others of its service do.
 Choice by_state(const catalog::InstanceView& instance);

@@ -50,6 +50,11 @@ bulletins::CoreBulletin describe_core(const coord::MembershipAnswer& answer,
     return bulletin;
 }
 
+void note_stuck_disk(const NodeRecord& host, bulletins::CoreServer& server) {
+    if (std::ranges::count(host.problems, "disk_stuck", &Problem::name) > 0)
+        server.is_stuck = server.is_late = true;
+}
+
 void StuckServers::mark(const coord::MembershipAnswer& answer,
                         std::chrono::steady_clock::time_point now,
                         bulletins::CoreBulletin& to) {

@@ -6,6 +6,7 @@
 // Holds:   a server is late only if it lacks many entries, because a few are always in flight, or
 //          if it has not answered the leader yet.
 
+#include "agent/base/model/service.hpp"
 #include "agent/cluster/bulletins/bulletins.hpp"
 #include "coord/base/membership.hpp"
 
@@ -23,6 +24,9 @@ bulletins::CoreBulletin describe_core(const coord::MembershipAnswer& answer,
                                       const ServerNodes& nodes,
                                       const bulletins::CoreBulletin& before,
                                       std::int64_t now_ms);
+
+// The server's own report comes sooner than the master's, which may be on that server.
+void note_stuck_disk(const NodeRecord& host, bulletins::CoreServer& server);
 
 // Finds servers that stay at one entry though the leader has newer ones. A host whose server can store
 // nothing cannot say so itself. One that lacked many entries at first may be receiving a snapshot.

@@ -7,6 +7,7 @@
 #include "agent/discovery/gate/waiters.hpp"
 #include "agent/discovery/verdict/explanation.hpp"
 #include "agent/status/overview/conditions.hpp"
+#include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/flapping_lines.hpp"
 #include "agent/status/overview/headline.hpp"
 #include "agent/status/overview/majority.hpp"
@@ -584,15 +585,17 @@ void Picture::add_core(const Reader& reader, Overview& to) const {
     to.core.servers = bulletins_.core.servers;
     to.master = bulletins_.core.by;
     if (to.core.servers.empty()) return;
-    to.core.may_fail = count_majority(to.core.servers).may_fail;
-    for (const auto& server : to.core.servers) {
+    for (auto& server : to.core.servers) {
         const auto host = hosts_.find(server.node);
-        if (!server.is_stuck || host == hosts_.end() || !sees(reader.sees_host, server.node))
-            continue;
+        if (host == hosts_.end()) continue;
+        const bool is_found_by_master = server.is_stuck;
+        note_stuck_disk(host->second->record, server);
+        if (!is_found_by_master || !sees(reader.sees_host, server.node)) continue;
         auto line = line_of(*host->second, std::string(bulletins::stuck_cause));
         line.next = "roster servers";  // Its agent gets no questions.
         to.wrong.push_back(std::move(line));
     }
+    to.core.may_fail = count_majority(to.core.servers).may_fail;
 }
 
 // The master knows the cause better than the check that failed.
