@@ -29,6 +29,14 @@ coord::Task<coord::MembershipAnswer> order_and_count(coord::Server& server,
     co_return answer;
 }
 
+coord::Task<bool> knock(host::Prober* prober, asio::ip::tcp::endpoint server) {
+    const host::PortTest test{{server.address().to_string(), server.port()},
+                              std::chrono::milliseconds(500),
+                              host::Approach::knock};
+    const auto result = co_await prober->test(test);
+    co_return result.answer != host::PortAnswer::silent;
+}
+
 // `serve` is read on the thread of `io` only.
 Core::Serve serve_on(asio::io_context& io, const Core::Serve& serve) {
     return [&](const auto& client) { asio::post(io, [&serve, client] { serve(client); }); };
@@ -85,11 +93,13 @@ coord::ServerOptions Core::server_options(authority::HostMembership& membership)
     return options;
 }
 
-coord::ClientOptions Core::client_options() {
+coord::ClientOptions Core::client_options(host::Prober& prober) {
     auto options = agent::main::client_options(config_);
-    // The other agents get the mark of a dead server at about this time.
-    if (minds_silence())
-        options.kernel_silence_max = config_.guard.silent_after + std::chrono::milliseconds(150);
+    if (minds_silence()) {
+        // So it has another server when the mark of a dead one is there.
+        options.kernel_silence_max = config_.guard.silent_after - std::chrono::milliseconds(200);
+        options.knock = std::bind_front(knock, &prober);
+    }
     if (foreign_) return options;
     options.connect = dialled_address;
     if (has_fallback()) options.tls = coord::ClientTls{config_.coord.tls.files, {}};

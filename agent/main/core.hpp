@@ -97,7 +97,7 @@ public:
     [[nodiscard]] overview::ServerClock* clock() { return embedded_ ? &clock_ : nullptr; }
     // The ensemble whose catalog is in the data directory.
     [[nodiscard]] const std::string& ensemble() const { return ensemble_; }
-    [[nodiscard]] coord::ClientOptions client_options();
+    [[nodiscard]] coord::ClientOptions client_options(host::Prober& prober);
 
     void reload(const std::shared_ptr<const rights::Permissions>& permissions);
     void reload_tls();

@@ -164,7 +164,7 @@ const Knowledge& build_knowledge(const Identity& self) {
     auto& parts = self.parts;
     auto& io = self.environment.io;
     const auto& clocks = self.environment.clocks;
-    auto session = self.core.client_options();
+    auto session = self.core.client_options(self.environment.prober);
     session.resume = self.data.load_session(self.session_owner());
     auto& quarantine =
         parts.own<checks::EntryQuarantine>(io, self.config.data_dir / "entry-crashes");

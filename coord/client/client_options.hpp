@@ -41,8 +41,10 @@ struct ClientOptions {
     std::function<Task<bool>(boost::asio::ip::tcp::socket&, const EnsembleHost&)> connect_through =
         {};
     std::chrono::milliseconds session_timeout{10000};
-    // It leaves a server whose kernel has been silent for so long: see KeepaliveWatch. 0: it does not.
+    // It leaves a server whose kernel has been silent for so long, and answers no knock either: see
+    // KeepaliveWatch. 0: it does not.
     std::chrono::milliseconds kernel_silence_max{0};
+    std::function<Task<bool>(boost::asio::ip::tcp::endpoint)> knock = {};  // true: it has answered
     std::optional<SessionIdentity> resume;  // resume this session if it is still alive
     std::optional<ClientTls> tls = {};      // nullopt: plain connections
     std::size_t frame_bytes_max = std::size_t{16} << 20U;  // of a response

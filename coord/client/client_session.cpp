@@ -303,8 +303,21 @@ void ClientSession::watch_kernel_of_server() {
         const auto link = weak.lock();
         return link ? link->socket.native_handle() : -1;
     };
-    keepalive_.add(socket, [this](const Keepalive& now) {
-        if (now.silence >= options_.kernel_silence_max) leave_if_silent({});
+    keepalive_.add(socket, std::bind_front(&ClientSession::take_silence, this));
+}
+
+// The connection alone says too little if packets get lost: a kernel answers two keepalive probes a
+// second at most, and retransmits data after growing pauses.
+void ClientSession::take_silence(const Keepalive& now) {
+    constexpr int knocks_min = 5;
+    if (now.silence.count() == 0 || !hosts_.has_another()) return;
+    if (now.event == Keepalive::Event::fell_silent) link_->unanswered_knocks = 0;
+    if (link_->unanswered_knocks++ >= knocks_min && now.silence >= options_.kernel_silence_max)
+        return leave_if_silent({});
+    spawn(io_, "knock", [self = shared_from_this(), link = link_]() -> Task<void> {
+        Error closed;
+        const auto server = link->socket.remote_endpoint(closed);
+        if (!closed && co_await self->options_.knock(server)) link->unanswered_knocks = 0;
     });
 }
 

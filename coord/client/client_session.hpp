@@ -161,6 +161,7 @@ private:
     // Time.
     void check_connection();
     void watch_kernel_of_server();
+    void take_silence(const Keepalive& now);
     void time_out_waiting();
 
     void report(SessionState state);
@@ -215,7 +216,7 @@ private:
     boost::asio::steady_timer waiting_timer_;
     boost::asio::steady_timer pause_;
     // An idle agent wakes at whole seconds anyway.
-    KeepaliveWatch keepalive_{io_, std::chrono::seconds(1), std::chrono::milliseconds(600)};
+    KeepaliveWatch keepalive_{io_, std::chrono::seconds(1), std::chrono::milliseconds(200)};
 
     // Deques, because a callback may add another one.
     std::deque<std::function<void(SessionState)>> state_callbacks_;

@@ -54,6 +54,7 @@ struct ClientSession::Link {
     std::string out;      // frames of this turn of the event loop
     std::string writing;  // being written; empty if no write is in flight
     bool flush_posted = false;
+    int unanswered_knocks = 0;  // in a row
 };
 
 }  // namespace coord

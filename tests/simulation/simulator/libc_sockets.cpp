@@ -121,7 +121,7 @@ REPLACE(int, getpeername, (int number, void* into, ::socklen_t* size)) {
     });
 }
 
-static ::tcp_info describe(const Stream& stream) {
+static ::tcp_info tcp_info_of(const Stream& stream) {
     const auto silence = (now() - stream.heard.value_or(now())) / std::chrono::milliseconds(1);
     ::tcp_info info{};
     info.tcpi_last_ack_recv = info.tcpi_last_data_recv = static_cast<std::uint32_t>(silence);
@@ -152,7 +152,7 @@ REPLACE(int, getsockopt, (int number, int level, int name, void* into, ::socklen
             return copy_out(::ucred{0, ::geteuid(), ::getegid()}, into, size);
         const auto* const stream = dynamic_cast<const Stream*>(&socket);
         if (level == IPPROTO_TCP && name == TCP_INFO && stream != nullptr && !stream->is_unix)
-            return copy_out(describe(*stream), into, size);
+            return copy_out(tcp_info_of(*stream), into, size);
         return ENOPROTOOPT;
     });
 }
