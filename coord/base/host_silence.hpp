@@ -15,8 +15,8 @@ struct HostSilence {
     std::string host;  // the name in the agent's certificate; empty for a server
     std::uint64_t member = 0;
     std::optional<std::chrono::milliseconds> unanswered = {};  // see Keepalive; nothing: it answers
-    bool is_closed =
-        false;  // The silent connection has ended: its agent has moved, or its host has booted.
+    // The silent connection has ended: its agent has moved, or its host has booted.
+    bool is_closed = false;
 };
 
 }  // namespace coord

@@ -21,18 +21,25 @@ constexpr int waiter_requests = 4;
 
 constexpr int silences_per_timeout = 5;  // we leave a server that does not answer for a fifth of it
 
+bool confirms(SignsOfLife::Request sync,
+              SignsOfLife::Request earlier,
+              std::chrono::milliseconds session_timeout) {
+    return earlier.sent <= sync.sent - session_timeout / 4 &&
+           earlier.answered <= sync.answered - session_timeout / 8;
+}
+
 }  // namespace
 
 // Of the requests that a `sync` can confirm, only the latest matters, so older ones are dropped.
-void SignsOfLife::heard(Time sent, std::chrono::milliseconds session_timeout) {
-    sent_.push_back(sent);
-    while (sent_.size() > 1 && sent_[1] <= sent - session_timeout / 4) sent_.pop_front();
+void SignsOfLife::heard(Request request, std::chrono::milliseconds session_timeout) {
+    requests_.push_back(request);
+    while (requests_.size() > 1 && confirms(request, requests_[1], session_timeout))
+        requests_.pop_front();
 }
 
-void SignsOfLife::confirmed(Time sent, std::chrono::milliseconds session_timeout) {
-    heard(sent, session_timeout);
-    if (sent_.front() <= sent - session_timeout / 4)
-        proof_ = std::max(sent_.front(), proof_.value_or(sent_.front()));
+void SignsOfLife::confirmed(Request request, std::chrono::milliseconds session_timeout) {
+    heard(request, session_timeout);
+    if (confirms(request, requests_.front(), session_timeout)) opened(requests_.front().sent);
 }
 
 struct Lease::State : std::enable_shared_from_this<Lease::State> {
@@ -105,9 +112,9 @@ struct Lease::State : std::enable_shared_from_this<Lease::State> {
         if (owns && --self->syncs == 0) self->silence.cancel();
         if (!self->is_wanted || !is_answered || session != self->client.session().id) co_return;
         if (owns)
-            self->signs.confirmed(sent, self->client.session_timeout());
+            self->signs.confirmed({sent, Clock::now()}, self->client.session_timeout());
         else
-            self->signs.heard(sent, self->client.session_timeout());
+            self->signs.heard({sent, Clock::now()}, self->client.session_timeout());
         self->wakeup.cancel();
     }
 

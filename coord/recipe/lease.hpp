@@ -13,8 +13,9 @@
 // the leader lets the session expire. A `sync` goes through the leader. Every half tick, which is
 // at most a quarter of a session timeout, each server tells the leader which sessions it has heard
 // from. So the reply to a `sync` proves that the leader knows about requests that we sent a quarter
-// of the timeout before the `sync`. A server asks the leader before it resumes a session, so a new
-// connection is a proof at once.
+// of the timeout before the `sync`. The network may have held such a request back, so its reply must
+// also have come well before that of the `sync`. A server asks the leader before it resumes a
+// session, so a new connection is a proof at once.
 //
 // When the server stops answering, the last proof is at most a third of the timeout old. We leave
 // the server after another fifth, which leaves time to reach the next one before 70 percent have
@@ -36,16 +37,21 @@ class SignsOfLife {
 public:
     using Time = std::chrono::steady_clock::time_point;
 
-    // heard(): any request was answered; confirmed(): a `sync` was. `sent` must not decrease
+    struct Request {
+        Time sent;
+        Time answered = sent;
+    };
+
+    // heard(): any request was answered; confirmed(): a `sync` was. The times must not decrease
     // between calls.
-    void heard(Time sent, std::chrono::milliseconds session_timeout);
-    void confirmed(Time sent, std::chrono::milliseconds session_timeout);
+    void heard(Request request, std::chrono::milliseconds session_timeout);
+    void confirmed(Request request, std::chrono::milliseconds session_timeout);
     // The session was opened or resumed after `time`.
     void opened(Time time) { proof_ = std::max(time, proof_.value_or(time)); }
     [[nodiscard]] std::optional<Time> last_proof() const { return proof_; }
 
 private:
-    std::deque<Time> sent_;
+    std::deque<Request> requests_;
     std::optional<Time> proof_;
 };
 

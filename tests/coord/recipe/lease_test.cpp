@@ -17,20 +17,32 @@ Time at(int ms) { return Time(milliseconds(ms)); }
 TEST(SignsOfLife, a_sync_proves_requests_sent_a_quarter_of_the_timeout_earlier) {
     SignsOfLife signs;
     const milliseconds timeout(4000);
-    signs.heard(at(0), timeout);
-    signs.heard(at(500), timeout);
-    signs.confirmed(at(999), timeout);
+    signs.heard({at(0)}, timeout);
+    signs.heard({at(500)}, timeout);
+    signs.confirmed({at(999)}, timeout);
     EXPECT_EQ(signs.last_proof(), std::nullopt);
 
-    signs.confirmed(at(1600), timeout);
+    signs.confirmed({at(1600)}, timeout);
 
     EXPECT_EQ(signs.last_proof(), at(500));
+}
+
+TEST(SignsOfLife, requests_that_the_network_held_back_together_prove_nothing) {
+    SignsOfLife signs;
+    const milliseconds timeout(4000);
+    signs.confirmed({.sent = at(0), .answered = at(2000)}, timeout);
+    signs.confirmed({.sent = at(1500), .answered = at(2001)}, timeout);
+    EXPECT_EQ(signs.last_proof(), std::nullopt);
+
+    signs.confirmed({.sent = at(2600), .answered = at(2610)}, timeout);
+
+    EXPECT_EQ(signs.last_proof(), at(1500));
 }
 
 TEST(SignsOfLife, opening_a_session_is_a_proof) {
     SignsOfLife signs;
     signs.opened(at(700));
-    signs.confirmed(at(800), milliseconds(4000));
+    signs.confirmed({at(800)}, milliseconds(4000));
 
     EXPECT_EQ(signs.last_proof(), at(700));
 }
