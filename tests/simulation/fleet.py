@@ -38,7 +38,6 @@ def write_settings(host: Host) -> None:
         services_dir = "{folder}/services.d"
         datacenter = "{site.name}"
         leave_on_terminate = false
-        log.level = "{world.log_level}"
         http.listen = ["unix:{folder}/http.sock"]
         dns.name_links = false
         checks.keep_flapping_out = "{settings.kept_out}s"

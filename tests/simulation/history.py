@@ -31,7 +31,7 @@ class Outcome(NamedTuple):
     violations: list[Violation]
     reached: set[str]
     story: list[str]
-    log: str  # of the agents
+    log: str  # of the agents. They always log, because that moves their memory, and with it the order of sets of pointers.
     seconds: float  # simulated
     hosts: int
     checksum: str  # differs if any thread has run at another time
@@ -120,10 +120,10 @@ async def live_until(world: World, seconds: float | None) -> None:
     await asyncio.wait([world.simulator.spawn(live(world))], timeout=seconds)
 
 
-def play(plan: Plan, program: str, log_level: str = "critical", until: float | None = None) -> Outcome:
+def play(plan: Plan, program: str, until: float | None = None) -> Outcome:
     with tempfile.TemporaryDirectory(prefix="roster-", dir=find_folder()) as folder:
         simulator = Simulator(program, plan.seed, folder)
-        world, crashes = World(plan, simulator, log_level), []
+        world, crashes = World(plan, simulator), []
         try:
             simulator.run(live_until(world, until))
         except Crash as crash:

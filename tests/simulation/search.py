@@ -79,9 +79,9 @@ def tell_failure(plan: Plan, outcome: Outcome, program: str, command: str = "tes
     return "\n".join([plan.describe(), *outcomes[short].story, f"To repeat it: {command} --seed {plan.seed} --steps {steps} --trace"])
 
 
-def try_play(plan: Plan, program: str, log_level: str = "critical", until: float | None = None) -> Outcome:
+def try_play(plan: Plan, program: str, until: float | None = None) -> Outcome:
     try:
-        return play(plan, program, log_level, until)
+        return play(plan, program, until)
     except Exception:  # It is a fault of the simulation itself, which must not end a long run.
         violation = Violation(CRASH, 1, traceback.format_exc())
         return Outcome([violation], set(), [violation.evidence], "", 0, 0, "")

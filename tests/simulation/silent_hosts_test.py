@@ -31,7 +31,7 @@ def play(script, seed=1):
 
     results = []
     with tempfile.TemporaryDirectory(prefix="roster-", dir=find_folder()) as folder:
-        world = World(Plan(seed, (), frozenset(), DEFAULTS, (), 2), Simulator(PROGRAM, seed, folder), "critical")
+        world = World(Plan(seed, (), frozenset(), DEFAULTS, (), 2), Simulator(PROGRAM, seed, folder))
         for host in fleet.add_site(world, "east", 6, 3).hosts:
             Instance(host, "web", fleet.PORTS["web"], "")
         with world.simulator.log:

@@ -99,7 +99,7 @@ class Histories(unittest.TestCase):
     def test_a_seed_repeats_every_turn_of_every_thread(self):
         plan = make(("power_loss", 1, 15, 1), ("drain", 5, 5, 2), ("packet_loss", 8, 20, 3), sites=((4, 3),), features=["virtual", "locks"])
 
-        one, again, other = play(plan, PROGRAM, until=70), play(plan, PROGRAM, "info", until=70), play(plan._replace(seed=2), PROGRAM, until=70)
+        one, again, other = play(plan, PROGRAM, until=70), play(plan, PROGRAM, until=70), play(plan._replace(seed=2), PROGRAM, until=70)
 
         self.assertEqual((one.checksum, one.story), (again.checksum, again.story))
         self.assertNotEqual(one.checksum, other.checksum)

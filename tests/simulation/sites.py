@@ -57,7 +57,6 @@ async def restore_drill(turn: Turn) -> None:
         node = "{name}"
         data_dir = "{spare.folder}/data"
         datacenter = "{turn.site.name}"
-        log.level = "{world.log_level}"
         http.listen = ["unix:{spare.folder}/http.sock"]
         dns.name_links = false
         """)

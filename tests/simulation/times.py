@@ -248,7 +248,7 @@ def measure(history: History, program: str, seed: int = 1, **slower: int) -> dic
         fleets[()] = []
     for features, ways in fleets.items():
         with tempfile.TemporaryDirectory(prefix="roster-", dir=find_folder()) as folder:
-            world = World(Plan(seed, (), frozenset(features + history.features), settings, (), interval), Simulator(program, seed, folder), "critical")
+            world = World(Plan(seed, (), frozenset(features + history.features), settings, (), interval), Simulator(program, seed, folder))
             instance = history.lay_out(world)
             client_host, = world.sites[0].client_hosts = world.sites[0].hosts[-1:]
             watch = Stopwatch(client_host, instance, ways)

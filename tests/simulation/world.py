@@ -252,8 +252,8 @@ class Rule:
 
 
 class World:
-    def __init__(self, plan: Plan, simulator: Simulator, log_level: str) -> None:
-        self.plan, self.simulator, self.log_level = plan, simulator, log_level
+    def __init__(self, plan: Plan, simulator: Simulator) -> None:
+        self.plan, self.simulator = plan, simulator
         self.chance = random.Random(plan.seed)
         self.history = History(plan.settings, gap=10)
         self.sites: list[Site] = []
