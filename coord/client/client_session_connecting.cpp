@@ -45,7 +45,7 @@ std::chrono::microseconds any_up_to(std::chrono::microseconds longest, std::mt19
 Task<void> ClientSession::run() {
     const auto self = shared_from_this();
     HandshakeTimeout handshake_timeout;
-    std::size_t hurried = 0;  // attempts that are left of the first round after a loss
+    std::int64_t hurried = 0;  // attempts that are left of the first round after a loss
     while (!over_) {
         const auto host = hosts_.next();
         const auto link = std::make_shared<Link>(io_, host.name, options_.frame_bytes_max);
@@ -55,10 +55,8 @@ Task<void> ClientSession::run() {
         const auto began = Clock::now();
         const auto attempts = hosts_.attempts_per_round();
         join_by_ = began + options_.session_timeout / static_cast<int>(attempts);
-        if (hurried > 0) {
-            --hurried;
-            if (is_address(host)) join_by_ = std::min(join_by_, began + hurried_connect_max);
-        }
+        if (hurried-- > 0 && is_address(host))
+            join_by_ = std::min(join_by_, began + hurried_connect_max);
         check_connection();
         ++tried_;
         attempts_.add();
@@ -66,11 +64,7 @@ Task<void> ClientSession::run() {
         const bool accepted = co_await connect(link, host);
         join_by_ = began + handshake_timeout.get(options_.session_timeout, attempts);
         bool in = accepted;
-        if (in && tls_ && !is_dialled_) {
-            in = co_await secure(link);
-            // This server lives, and has done the expensive part. Another would have to do it again.
-            if (in) join_by_ = Clock::now() + HandshakeTimeout::longest(options_.session_timeout);
-        }
+        if (in && tls_ && !is_dialled_) in = co_await secure(link);
         if (in) in = co_await handshake(link);
         if (!accepted)
             handshake_timeout.note_unreachable();
@@ -81,7 +75,8 @@ Task<void> ClientSession::run() {
         if (in) co_await serve(link);
         link->close();
         if (in) lost();
-        if (in && options_.kernel_silence_max.count() > 0) hurried = hosts_.attempts_per_round();
+        if (in && options_.kernel_silence_max.count() > 0)
+            hurried = static_cast<std::int64_t>(hosts_.attempts_per_round());
         if (!over_) co_await pause();
     }
 }
@@ -139,8 +134,11 @@ Task<bool> ClientSession::secure(std::shared_ptr<Link> link) {
                         verdict == X509_V_OK ? failed.message()
                                              : std::string("certificate refused: ") +
                                                    ::X509_verify_cert_error_string(verdict));
+        co_return false;
     }
-    co_return !failed;
+    // This server lives, and has done the expensive part. Another would have to do it again.
+    join_by_ = Clock::now() + HandshakeTimeout::longest(options_.session_timeout);
+    co_return true;
 }
 
 // Logs a failure only if it differs from the last one, not with every attempt.

@@ -33,6 +33,13 @@ constexpr std::size_t few_agents = 50;
 constexpr std::chrono::microseconds between_departures{4000};
 constexpr std::chrono::microseconds departures_within = std::chrono::seconds(10);
 
+// The oldest may never get a turn, so they are forgotten when their deadline has closed them.
+void put_newest_first(Connection::TurnQueue& queue) {
+    while (queue.waiting.size() > 1 && queue.waiting.front().expired()) queue.waiting.pop_front();
+    queue.waiting.push_front(queue.waiting.back());
+    queue.waiting.pop_back();
+}
+
 // A handshake takes as long as several turns of other clients. Those clients and the log must
 // not wait for one in every turn.
 bool is_time_to_greet(Connection::Host& host) {
@@ -139,13 +146,7 @@ void Server::Parts::run_next_step(Connection::TurnQueue& queue) {
         if (!self || !self->running) return;
         const bool greets = &queue == &self->host.greetings;
         if (greets && !is_time_to_greet(self->host)) return self->run_next_step(queue);
-        if (queue.is_newest_first) {
-            // The oldest may never get a turn, so they are forgotten when their deadline has closed them.
-            while (queue.waiting.size() > 1 && queue.waiting.front().expired())
-                queue.waiting.pop_front();
-            queue.waiting.push_front(queue.waiting.back());
-            queue.waiting.pop_back();
-        }
+        if (queue.is_newest_first) put_newest_first(queue);
         const auto connection = queue.waiting.front().lock();
         if (connection) ((*connection).*queue.step)();
         if (greets) self->handshakes_begun.emplace_back(Clock::now(), connection);

@@ -2,7 +2,6 @@
 #include "agent/discovery/silent_hosts/open_ports.hpp"
 
 #include "agent/base/net/interfaces.hpp"
-#include "agent/cluster/authority/credentials.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -11,7 +10,8 @@
 namespace agent::silent_hosts {
 namespace {
 
-constexpr std::size_t services_max = 16;  // of one host, whose instances are looked at
+constexpr std::size_t services_max = 16;      // of one host, whose instances are looked at
+constexpr std::uint16_t servers_port = 2281;  // closed on other hosts, but a refusal is an answer
 constexpr std::size_t places_max = 4;
 constexpr std::size_t tries = places_max;  // also of fewer places, because a packet may be lost
 constexpr std::size_t new_hosts_at_once = 10;
@@ -43,7 +43,7 @@ std::vector<net::HostPort> list_places(const catalog::Catalog& catalog, const st
     for (const bool needs_new_address : {true, false}) {
         for (const auto& instance : instances)
             add({std::string(instance.address()), instance.record.port()}, needs_new_address);
-        add({address, authority::client_tls_port}, true);  // A closed port answers too.
+        add({address, servers_port}, true);
     }
     return places;
 }

@@ -55,6 +55,16 @@ int format_address(const Socket& socket, const Address& address, void* into, ::s
 
 bool may_wait(int flags) { return (flags & MSG_DONTWAIT) == 0; }
 
+::tcp_info tcp_info_of(const Stream& stream) {
+    const auto silence = (now() - stream.heard.value_or(now())) / std::chrono::milliseconds(1);
+    ::tcp_info info{};
+    info.tcpi_last_ack_recv = info.tcpi_last_data_recv = static_cast<std::uint32_t>(silence);
+    info.tcpi_retransmits = info.tcpi_backoff =
+        static_cast<std::uint8_t>(std::min(stream.retries(), 9));
+    info.tcpi_rto = 200'000U << info.tcpi_backoff;
+    return info;
+}
+
 }  // namespace
 
 REPLACE(int, socket, (int family, int type, int)) {
@@ -119,16 +129,6 @@ REPLACE(int, getpeername, (int number, void* into, ::socklen_t* size)) {
     return with_socket(number, [&](Socket& socket) {
         return socket.remote ? format_address(socket, *socket.remote, into, size) : ENOTCONN;
     });
-}
-
-static ::tcp_info tcp_info_of(const Stream& stream) {
-    const auto silence = (now() - stream.heard.value_or(now())) / std::chrono::milliseconds(1);
-    ::tcp_info info{};
-    info.tcpi_last_ack_recv = info.tcpi_last_data_recv = static_cast<std::uint32_t>(silence);
-    info.tcpi_retransmits = info.tcpi_backoff =
-        static_cast<std::uint8_t>(std::min(stream.retries(), 9));
-    info.tcpi_rto = 200'000U << info.tcpi_backoff;
-    return info;
 }
 
 // Other options change nothing that a simulation could show.
