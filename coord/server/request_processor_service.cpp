@@ -126,8 +126,7 @@ void RequestProcessor::tick(Time now) {
         serve_less(options_.read_only_mode ? Service::read_only : Service::none);
     }
     if (is_leading() && delay_.count() > 0) {
-        counters_.sessions_delayed_ms.add(
-            static_cast<std::uint64_t>(delay_ / std::chrono::milliseconds(1)));
+        counters_.sessions_delayed.add(delay_);
         tracker_.note_delay(std::exchange(delay_, {}), now);
     }
     if (!may_join()) greet_waiting();

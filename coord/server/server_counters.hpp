@@ -166,9 +166,9 @@ struct ServerCounters {
         metrics, "roster_coord_sessions_closed_total", "Sessions ended, for any reason."};
     Counter sessions_expired{
         metrics, "roster_coord_sessions_expired_total", "Sessions that this server expired."};
-    Counter sessions_delayed_ms{
+    TimeCounter sessions_delayed{
         metrics,
-        "roster_coord_sessions_delayed_milliseconds_total",
+        "roster_coord_sessions_delayed_seconds_total",
         "Time that this leader did not count against sessions, because a server was behind."};
     Counter znodes_reaped{metrics,
                           "roster_coord_znodes_reaped_total",
