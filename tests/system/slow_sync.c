@@ -11,7 +11,9 @@
 static const volatile int64_t* delay_ms;
 
 __attribute__((constructor)) static void begin(void) {
-    const int file = open(getenv("SYNC_FILE"), O_RDONLY);
+    const char* const path = getenv("SYNC_FILE");
+    if (path == NULL) abort();
+    const int file = open(path, O_RDONLY);
     delay_ms = mmap(NULL, sizeof *delay_ms, PROT_READ, MAP_SHARED, file, 0);
     close(file);
 }
@@ -21,5 +23,7 @@ static int sync_slowly(long call, int file) {
     return (int)syscall(call, file);
 }
 
+// NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): glibc's names are reserved
 int fsync(int file) { return sync_slowly(SYS_fsync, file); }
 int fdatasync(int file) { return sync_slowly(SYS_fdatasync, file); }
+// NOLINTEND(readability-inconsistent-declaration-parameter-name): see above
