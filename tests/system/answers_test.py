@@ -7,15 +7,18 @@ Each state has a service of its own. Its instance "it" is on the host "far", and
 import contextlib
 import json
 import os
+import secrets
 import signal
 import socket
 import subprocess
 import sys
 
+from kazoo.client import KazooClient
+
 import cases
 import needs
 import virtual_test
-from roster import BINARY, DIG_ON_LOOPBACK, ROOT, SHORT_SESSION, Agent, pause, wait_until
+from roster import BINARY, DIG_ON_LOOPBACK, PATIENCE, ROOT, SHORT_SESSION, Agent, pause, wait_until
 
 DOMAIN = "roster.internal"
 IT, PEER = "10.9.0.2", "10.9.0.3"
@@ -24,7 +27,8 @@ COLUMNS = {"A": "addresses", ".one": "addresses", ".query": "addresses", "libnss
            "?passing": "`?passing`", "execute": "`execute`", "template": "balancers", "exec": "balancers", "haproxy": "balancers",
            "envoy": "balancers", "drain": "drain", "status": "status"}
 SERVICES = {"passes": "passing", "warns": "warning", "fails": "failing", "has closed its port": "closed", "is drained": "draining",
-            "is drained with `--now`": "maintenance", "is held, alone": "held", "fails, and the floor keeps it": "floor",
+            "is drained with `--now`": "maintenance", "is on a silent host": "silent", "is on a silent host, alone": "only",
+            "is held, alone": "held", "fails, and the floor keeps it": "floor",
             "is kept out for flapping": "flapping", "is kept out for flapping, alone": "last", "fails with `dns-none-healthy`, alone": "open",
             "has a greater `dns-priority`": "backup", "is in another zone": "distant"}
 META = {"closed": {"dns-floor": "100"}, "floor": {"dns-floor": "100"}, "open": {"dns-none-healthy": "all"}, "backup": {"dns-priority": "2"}}
@@ -38,6 +42,7 @@ dns.name_links = true
 http.listen = ["127.0.0.1:0"]
 coord.listen = ["127.0.0.1:0"]
 connections.virtual = true
+cluster = {{ servers = ["10.9.0.1"], secret_file = "{folder}/secret" }}  # Only a cluster has silent hosts.
 [[sink]]
 name = "template"
 kind = "template"
@@ -93,6 +98,8 @@ class Hosts(virtual_test.Case):
         haproxy = self.enterContext(subprocess.Popen(["haproxy", "-W", "-db", "-q", "-f", self.folder / "haproxy.cfg", "-f", self.folder / "backends.cfg"]))
         self.addCleanup(haproxy.terminate)
         wait_until("HAProxy answers", lambda: self.ask_haproxy("show info"))
+        (self.folder / "secret").touch(0o600)
+        (self.folder / "secret").write_text(secrets.token_urlsafe(32))
         config = self.folder / "roster.toml"
         config.write_text(NEAR.format(folder=self.folder, services=json.dumps(list(SERVICES.values())), haproxy=haproxy.pid))
         self.near = self.enterContext(Agent(config=config, data_dir=self.folder / "data"))
@@ -194,16 +201,26 @@ class Hosts(virtual_test.Case):
 
 
 class Table(Hosts):
+    def mark_silent(self, node):
+        """Writes the mark as a server does. silent_hosts_test.py tests when a server does it."""
+        client = KazooClient(self.near.coord)
+        client.start(15 * PATIENCE)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        client.create("/roster/findings/silent-witness", json.dumps({"hosts": [node], "after": "2s"}).encode(), ephemeral=True, makepath=True)
+
     def bring_about_all_states(self):
-        lost = self.start("lost", SHORT_SESSION)
+        lost, silent = self.start("lost", SHORT_SESSION), self.start("silent", "30s")
+        hosts = {"held": lost, "silent": silent, "only": silent}
         self.ports = {}
         for state, service in SERVICES.items():
-            name = self.register(lost if service == "held" else self.far, service, "it", IT, "b" if service == "distant" else "a", Meta=META.get(service))
+            name = self.register(hosts.get(service, self.far), service, "it", IT, "b" if service == "distant" else "a", Meta=META.get(service))
             self.ports[service] = self.port(name)
             if not state.endswith("alone"):
                 self.register(self.near, service, "peer", PEER)
             assert self.near.request("POST", "/v1/query", {"Name": service, "Service": {"Service": service}}).status == 200
         lost.kill()
+        self.mark_silent("silent")
         self.far.put("/v1/agent/check/warn/service:warning-it")
         for service in ("failing", "floor", "open"):
             self.far.put(f"/v1/agent/check/fail/service:{service}-it")
