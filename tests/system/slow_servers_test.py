@@ -13,7 +13,7 @@ import cases
 import machines
 from readings import metric
 from replay_fleets import HERE, Fleet, RosterHost
-from roster import BINARY, PATIENCE, pause, wait_until
+from roster import BINARY, PATIENCE, Agent, pause, wait_until
 from three_machines import ThreeMachines
 
 HANGS = 10**9  # milliseconds
@@ -84,6 +84,19 @@ class SlowServers(unittest.TestCase):
 
         self.assertEqual([owner.poll() for owner in owners], [None] * len(owners))
         self.expect_all_sessions()
+
+
+class Delay(unittest.TestCase):
+    def test_the_leader_counts_the_time_of_its_pause(self):
+        server = self.enterContext(Agent())
+        name, seconds = "roster_coord_sessions_delayed_seconds_total", 4
+        before = metric(server, name)
+
+        pause(server.process)
+        time.sleep(seconds)
+        server.process.send_signal(signal.SIGCONT)
+
+        wait_until("the pause is counted", lambda: metric(server, name) - before >= seconds - 1)
 
 
 class Stop(ThreeMachines):
