@@ -88,6 +88,7 @@ class SlowServers(unittest.TestCase):
 
 class Delay(unittest.TestCase):
     def test_the_leader_counts_the_time_of_its_pause(self):
+        started = time.monotonic()
         server = self.enterContext(Agent())
         name, seconds = "roster_coord_sessions_delayed_seconds_total", 4
         before = metric(server, name)
@@ -97,6 +98,7 @@ class Delay(unittest.TestCase):
         server.process.send_signal(signal.SIGCONT)
 
         wait_until("the pause is counted", lambda: metric(server, name) - before >= seconds - 1)
+        self.assertLessEqual(metric(server, name), time.monotonic() - started)
 
 
 class Stop(ThreeMachines):
