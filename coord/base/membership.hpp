@@ -16,7 +16,8 @@ namespace coord {
 // The numbers are used on the wire.
 struct MembershipOrder {
     // add: as a stand-by, which replicates but does not vote. relocate: sent by a server whose own
-    // address has changed. finish_upgrade: see PendingUpgrade.
+    // address has changed. finish_upgrade: see PendingUpgrade. replace: the member at `address`
+    // takes the place of `member`, some time after the answer.
     enum class Kind : std::uint8_t {
         list = 0,
         add = 1,
@@ -24,7 +25,8 @@ struct MembershipOrder {
         demote = 3,
         remove = 4,
         relocate = 5,
-        finish_upgrade = 6
+        finish_upgrade = 6,
+        replace = 7
     };
 
     Kind kind = Kind::list;
@@ -73,6 +75,13 @@ struct MembershipAnswer {
     std::uint64_t index = 0;    // of the last log entry
     std::vector<ListedServer> servers;
     std::optional<PendingUpgrade> upgrade = {};  // as seen by the server that was asked
+    std::size_t voters_wanted = 0;               // by that server; 0: any number
+};
+
+// How the leader keeps the number of voters up.
+struct Healing {
+    std::size_t voters = 0;  // 0: no dead server is replaced
+    std::chrono::milliseconds replace_after{};
 };
 
 }  // namespace coord

@@ -70,7 +70,7 @@ Enum take_enum(Decoder& in, Enum last) {
 
 MembershipOrder decode_order(Decoder& in) {
     MembershipOrder order;
-    order.kind = take_enum(in, Kind::finish_upgrade);
+    order.kind = take_enum(in, Kind::replace);
     order.member = static_cast<std::uint64_t>(in.int64());
     order.address = in.ustring();
     return order;
@@ -152,6 +152,7 @@ void MemberOrders::ask(MembershipOrder order, Time now, Done done) {
 
 void MemberOrders::lead(const MembershipOrder& order, const Done& done) {
     if (order.kind == Kind::list) return done(listing());
+    if (order.kind == Kind::replace) return done(around_.replace(order));
     if (order.kind == Kind::finish_upgrade) {
         return done(around_.finish_upgrade()
                         ? listing()

@@ -38,6 +38,7 @@ public:
         std::function<void(const MemberChange&, std::function<void(Result<void>)>)> change;
         std::function<bool(MemberId, std::string message)> send;
         std::function<bool()> finish_upgrade;  // see FormatUpgrade::finish
+        std::function<MembershipAnswer(const MembershipOrder&)> replace = {};  // see MemberUpkeep
     };
     static constexpr std::chrono::seconds timeout{10};
     static constexpr std::size_t waiting_orders_max = 64;

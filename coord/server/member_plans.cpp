@@ -9,7 +9,8 @@
 namespace coord {
 namespace {
 
-constexpr std::array<std::string_view, 4> goal_names{"stand-by", "voter", "invited", "demoted"};
+constexpr std::array<std::string_view, 8> goal_names{
+    "stand-by", "voter", "invited", "demoted", "dead", "retiring", "replaced", "retired"};
 
 }  // namespace
 

@@ -12,35 +12,25 @@ using Kind = MembershipOrder::Kind;
 using Goal = MemberPlan::Goal;
 using Verdict = MembershipAnswer::Verdict;
 
-const MemberStatus* find(const std::vector<MemberStatus>& members, MemberId id) {
-    const auto is_it = [id](const MemberStatus& status) { return status.member.id == id; };
-    const auto at = std::find_if(members.begin(), members.end(), is_it);
-    return at == members.end() ? nullptr : &*at;
-}
-
-bool is_address_taken(const std::vector<MemberStatus>& members, const std::string& address) {
-    const auto has_it = [&](const MemberStatus& one) { return one.member.address == address; };
-    return std::any_of(members.begin(), members.end(), has_it);
-}
-
-std::size_t voters_among(const std::vector<MemberStatus>& members) {
-    const auto votes = [](const MemberStatus& one) { return one.member.role == MemberRole::voter; };
-    return static_cast<std::size_t>(std::count_if(members.begin(), members.end(), votes));
+bool is_address_taken(const MemberList& members, const std::string& address) {
+    return find_member(members, address) != nullptr;
 }
 
 Goal goal_of(const MemberPlans& plans, const Member& member) {
     if (member.role == MemberRole::voter) return Goal::voter;
     const auto plan = plans.find(member.id);
-    return plan == plans.end() ? Goal::standby : plan->second.goal;
+    return plan == plans.end() || plan->second.is_leaving() ? Goal::standby : plan->second.goal;
 }
 
 }  // namespace
 
-MemberUpkeep::MemberUpkeep(Surroundings surroundings) : around_(std::move(surroundings)) {}
+MemberUpkeep::MemberUpkeep(Surroundings surroundings)
+    : around_(std::move(surroundings)), swaps_(around_.healing) {}
 
 void MemberUpkeep::tick(Time now) {
     const auto standing = around_.standing();
     if (standing.role != Role::leader) lost_since_.clear();
+    swaps_.watch(standing.role == Role::leader ? around_.members() : MemberList(), now);
     if (ordering_ || !standing.is_current) return;
     if (auto moved = now >= retry_at_ ? report_move() : std::nullopt) {
         retry_at_ = now + retry;
@@ -54,17 +44,38 @@ void MemberUpkeep::tick(Time now) {
     const auto loss = settled_loss(now);
     const auto plans = around_.plans();
     if (!plans) return;
-    if (auto revised = revise(*plans, loss); revised != *plans)
-        return around_.write_plans(std::move(revised));
+    auto revised = revise(*plans, loss);
+    swaps_.revise(revised, around_.members(), now);
+    if (revised != *plans) return around_.write_plans(std::move(revised));
     if (now < retry_at_) return;
+    auto next = next_in_swap(*plans, around_.members());
+    if (next && next->kind == Kind::remove && MemberId{next->member} == around_.self().id) {
+        retry_at_ = now + retry;
+        return around_.hand_over();  // Otherwise there would be no leader until an election.
+    }
     // A promotion comes first: the next removal may need that vote.
-    auto next = next_promotion(*plans);
+    if (!next) next = next_promotion(*plans);
     if (!next) next = next_addition(*plans);
     if (!next) return loss ? remove_lost(*loss, now) : void();
     retry_at_ = now + step_interval;
     order(std::move(*next), [this](const MembershipAnswer& answer) {
         if (answer.verdict != Verdict::done) log_refusal(answer.why);
     });
+}
+
+MembershipAnswer MemberUpkeep::replace(const MembershipOrder& order) const {
+    MembershipAnswer answer;
+    auto plans = around_.plans();
+    answer.why = plans ? plan_swap(*plans, around_.members(), order) : "try again in a moment";
+    if (!answer.why.empty())
+        answer.verdict = plans ? Verdict::refused : Verdict::unavailable;
+    else
+        around_.write_plans(std::move(*plans));
+    return answer;
+}
+
+std::size_t MemberUpkeep::voters_wanted() const {
+    return around_.healing.voters == 0 ? voters_enough : around_.healing.voters;
 }
 
 void MemberUpkeep::log_refusal(const std::string& why) {
@@ -83,7 +94,7 @@ void MemberUpkeep::order(MembershipOrder order, std::function<void(const Members
 std::optional<MembershipOrder> MemberUpkeep::report_move() const {
     const auto self = around_.self();
     const auto members = around_.members();
-    const auto* const known = find(members, self.id);
+    const auto* const known = find_member(members, self.id);
     const bool has_moved =
         known != nullptr && !self.address.empty() && known->member.address != self.address;
     if (!has_moved) return {};
@@ -95,8 +106,8 @@ std::vector<MemberUpkeep::Loss> MemberUpkeep::losses() const {
     const auto members = around_.members();
     for (const auto& found : around_.waiting()) {
         for (const auto& [member, connected, match, is_full] : members) {
-            const bool is_lost =
-                member.address == found.address && find(members, found.id) == nullptr && !connected;
+            const bool is_lost = member.address == found.address &&
+                                 find_member(members, found.id) == nullptr && !connected;
             if (is_lost) all.push_back({member, found});
         }
     }
@@ -122,7 +133,7 @@ std::vector<Member> MemberUpkeep::newcomers() const {
     auto servers = around_.invited ? around_.invited() : std::vector<Member>();
     const auto members = around_.members();
     std::erase_if(servers, [&](const Member& one) {
-        return find(members, one.id) != nullptr || is_address_taken(members, one.address);
+        return find_member(members, one.id) != nullptr || is_address_taken(members, one.address);
     });
     return servers;
 }
@@ -132,23 +143,30 @@ std::vector<Member> MemberUpkeep::newcomers() const {
 MemberPlans MemberUpkeep::revise(MemberPlans plans, const std::optional<Loss>& loss) const {
     const auto members = around_.members();
     const auto voters = voters_among(members);
-    const bool wants_voters = voters < voters_enough;
+    const bool wants_voters = voters < voters_wanted();
+    const bool is_complete = around_.healing.voters > 0 && !wants_voters && voters % 2 == 1;
     std::erase_if(plans, [&](const auto& entry) {
         const auto& [id, plan] = entry;
-        const auto* const known = find(members, id);
+        if (plan.is_leaving() || plan.has_left()) return false;
+        const auto* const known = find_member(members, id);
         if (known == nullptr)
             return plan.address.empty() || is_address_taken(members, plan.address);
         return known->member.role == MemberRole::voter || plan.goal == Goal::standby ||
-               (plan.goal == Goal::invited && !wants_voters);
+               (plan.goal == Goal::invited && !wants_voters) ||
+               (plan.goal == Goal::voter && is_complete);
     });
     for (const auto& [member, connected, match, is_full] : members) {
+        const auto plan = plans.find(member.id);
+        if (plan != plans.end() && plan->second.is_leaving()) continue;
         // Without its address, a server stays out if an operator removes it.
-        if (plans.contains(member.id)) plans.at(member.id).address.clear();
+        if (plan != plans.end()) plan->second.address.clear();
         if (!around_.invited || goal_of(plans, member) == Goal::voter) continue;
-        if (voters == 1)
+        if (voters == 1 && wants_voters)
             plans[member.id] = {Goal::invited};
         else if (around_.had_vote(member.id))
             plans.try_emplace(member.id, MemberPlan{Goal::demoted});
+        else if (wants_voters && around_.healing.voters > 0)
+            plans.try_emplace(member.id, MemberPlan{Goal::invited});
     }
     for (const auto& server : newcomers())
         if (wants_voters) plans.try_emplace(server.id, MemberPlan{Goal::invited});
@@ -186,20 +204,17 @@ std::optional<MembershipOrder> MemberUpkeep::next_addition(const MemberPlans& pl
 std::optional<MembershipOrder> MemberUpkeep::next_promotion(const MemberPlans& plans) const {
     const auto members = around_.members();
     const auto voters = voters_among(members);
-    Index last{};
-    for (const auto& status : members) last = std::max(last, status.match);
     std::vector<MemberId> ready;
-    for (const auto& [member, connected, match, is_full] : members) {
-        const bool has_caught_up =
-            connected && match != Index{0} && number(match) + MemberOrders::lag_max > number(last);
-        if (member.role != MemberRole::standby || !has_caught_up) continue;
+    for (const auto& status : members) {
+        if (!has_caught_up(status, members)) continue;
+        const auto& member = status.member;
         const auto goal = goal_of(plans, member);
         if (goal == Goal::voter) return MembershipOrder{Kind::promote, number(member.id), {}};
         const bool completes = voters % 2 == 0 && goal != Goal::demoted;
         if (completes || goal == Goal::invited) ready.push_back(member.id);
     }
     const bool awaits_successor = std::any_of(plans.begin(), plans.end(), [&](const auto& entry) {
-        const auto* const known = find(members, entry.first);
+        const auto* const known = find_member(members, entry.first);
         return entry.second.goal == Goal::voter && (known == nullptr || known->connected);
     });
     const std::size_t needed = voters % 2 == 0 ? 1 : 2;

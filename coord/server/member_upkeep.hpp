@@ -1,6 +1,6 @@
 #pragma once
 // Changes the members without an operator: updates the address of a member that has moved, replaces
-// a member that has lost its data, and adds invited servers.
+// a member that has lost its data, and adds invited servers. MemberSwaps replaces dead ones.
 //
 // Fed by:  Server, at every tick.
 // Read by: MemberOrders, which executes the orders like an operator's.
@@ -8,13 +8,15 @@
 // Holds:   the leader replaces a member only if it has been unreachable for `settled` while a new
 //          server was waiting at the same address. If the old member was a voter, the new one
 //          becomes a voter once it has caught up. Invited servers become voters in pairs, so that
-//          the number of voters remains odd, until there are five. There is one order at a time.
+//          the number of voters remains odd, until there are five, or `healing.voters`. There is
+//          one order at a time.
 //          A plan is committed before its first step, and each step follows from the plans and the
 //          members. So any leader continues where the last one has stopped.
 // Fails:   a refused order is logged and retried later.
 
 #include "coord/server/member_orders.hpp"
 #include "coord/server/member_plans.hpp"
+#include "coord/server/member_swaps.hpp"
 
 #include <chrono>
 #include <functional>
@@ -40,6 +42,8 @@ public:
         std::function<void(MemberPlans)> write_plans;
         // Waiting servers with an invitation. Empty function: there are no invitations.
         std::function<std::vector<Member>()> invited = {};
+        Healing healing = {};
+        std::function<void()> hand_over = {};  // the leadership
     };
     static constexpr std::chrono::seconds settled{3};
     static constexpr std::chrono::seconds retry{2};
@@ -49,6 +53,8 @@ public:
     explicit MemberUpkeep(Surroundings surroundings);
 
     void tick(Time now);
+    // Plans an operator's order to replace a server. Call it on the leader.
+    [[nodiscard]] MembershipAnswer replace(const MembershipOrder& order) const;
 
 private:
     struct Loss {
@@ -56,6 +62,7 @@ private:
         Member found;  // waiting at the same address
     };
 
+    [[nodiscard]] std::size_t voters_wanted() const;
     [[nodiscard]] std::optional<MembershipOrder> report_move() const;
     [[nodiscard]] std::optional<Loss> settled_loss(Time now);
     [[nodiscard]] std::vector<Loss> losses() const;
@@ -68,6 +75,7 @@ private:
     void log_refusal(const std::string& why);
 
     const Surroundings around_;
+    MemberSwaps swaps_;
     bool ordering_ = false;
     std::string last_refusal_;  // as last logged, to avoid repeating it
     Time retry_at_{};

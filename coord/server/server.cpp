@@ -193,6 +193,7 @@ Task<MembershipAnswer> Server::order(MembershipOrder order) {
     };
     auto answer = co_await awaited<MembershipAnswer>(std::move(start));
     answer.upgrade = parts->core.formats().status();
+    answer.voters_wanted = parts->options.healing.voters;
     co_return answer;
 }
 
@@ -259,7 +260,8 @@ MemberOrders::Surroundings Server::Parts::order_surroundings() {
             [this](MemberId to, std::string message) {
                 return node.send_app_message(to, std::move(message));
             },
-            [this] { return core.formats().finish(); }};
+            [this] { return core.formats().finish(); },
+            [this](const MembershipOrder& order) { return member_upkeep.replace(order); }};
 }
 
 // Without links, the address is empty. Then the server never reports a move.
@@ -280,7 +282,9 @@ MemberUpkeep::Surroundings Server::Parts::upkeep_surroundings() {
             },
             [this] { return core.plans(); },
             [this](MemberPlans plans) { core.write_plans(std::move(plans)); },
-            invited};
+            invited,
+            invited ? options.healing : Healing(),
+            [this] { node.hand_over(); }};
 }
 
 MemberLag::Surroundings Server::Parts::lag_surroundings() {

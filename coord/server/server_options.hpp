@@ -5,6 +5,7 @@
 
 #include "coord/base/client_rights.hpp"
 #include "coord/base/host_silence.hpp"
+#include "coord/base/membership.hpp"
 #include "coord/base/server_limits.hpp"
 #include "coord/base/tls_context.hpp"
 #include "coord/raft/peer_links.hpp"
@@ -33,6 +34,7 @@ struct ServerOptions : ServerLimits {
     std::optional<PeerLinksOptions> peers;
     // The servers that form a new cluster together, including this one. Empty: it forms one alone.
     std::vector<std::string> servers;
+    Healing healing = {};
     std::filesystem::path data_dir;
     // Replaces the network links of `peers`, in simulations. Must outlive this server.
     PeerTransport* transport = nullptr;

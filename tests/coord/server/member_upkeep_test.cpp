@@ -2,8 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <optional>
 #include <set>
+#include <utility>
 
 namespace coord {
 namespace {
@@ -284,6 +286,108 @@ TEST_F(MemberUpkeepTest, an_even_number_of_voters_gets_one_more) {
     const auto promotion = take_order();
     EXPECT_EQ(promotion.kind, Kind::promote);
     EXPECT_EQ(promotion.member, 7U);
+}
+
+// The third voter is dead, and the fourth server is a stand-by.
+struct HealingTest : MemberUpkeepTest {
+    HealingTest() {
+        surroundings.healing = {3, 300s};
+        surroundings.hand_over = [this] { has_handed_over = true; };
+        elect_another_leader();
+        members[2].connected = false;
+        members.push_back(member_status(4, MemberRole::standby, true));
+    }
+    void execute(Kind kind, std::uint64_t member) {
+        const auto order = take_order();
+        ASSERT_EQ(std::pair(order.kind, order.member), std::pair(kind, member));
+        const auto is_it = [&](const auto& one) { return one.member.id == MemberId{member}; };
+        if (kind == Kind::remove) std::erase_if(members, is_it);
+        if (kind == Kind::promote)
+            std::ranges::find_if(members, is_it)->member.role = MemberRole::voter;
+        answer(Verdict::done);
+    }
+
+    bool has_handed_over = false;
+};
+
+TEST_F(HealingTest, a_stand_by_gets_the_vote_before_the_dead_voter_is_removed) {
+    members.push_back(member_status(5, MemberRole::standby, true));
+    tick_at(0s);
+    tick_at(299s);
+    EXPECT_TRUE(orders.empty());
+
+    tick_at(300s);
+    execute(Kind::promote, 4);
+    elect_another_leader();
+    tick_at(301s);
+    execute(Kind::remove, 3);
+    tick_at(302s);
+    EXPECT_TRUE(orders.empty());
+    EXPECT_EQ(plans, (MemberPlans{{MemberId{3}, {MemberPlan::Goal::replaced}}}));
+    tick_at(302s + MemberSwaps::removal_told_for);
+    EXPECT_TRUE(plans.empty());
+}
+
+TEST_F(HealingTest, a_dead_voter_stays_without_a_fit_stand_by) {
+    members.push_back(member_status(5, MemberRole::standby, true));
+    members.push_back(member_status(6, MemberRole::standby, true));
+    earlier_voters = {MemberId{4}};
+    members[4].match = Index{0};
+    members[5].is_full = true;
+
+    tick_at(0s);
+    tick_at(1000s);
+
+    EXPECT_TRUE(orders.empty());
+}
+
+TEST_F(HealingTest, a_voter_that_comes_back_in_time_keeps_its_vote) {
+    tick_at(0s);
+    upkeep->tick(MemberOrders::Time(300s));
+    members[2].connected = true;
+    tick_at(301s);
+    members[2].connected = false;
+    tick_at(302s);
+    tick_at(601s);
+
+    EXPECT_TRUE(orders.empty());
+}
+
+TEST_F(HealingTest, a_dead_stand_by_is_removed) {
+    std::swap(members[2].connected, members[3].connected);
+
+    tick_at(0s);
+    tick_at(300s);
+
+    execute(Kind::remove, 4);
+}
+
+TEST_F(HealingTest, nothing_is_swapped_without_the_setting) {
+    surroundings.healing = {};
+    elect_another_leader();
+
+    tick_at(0s);
+    tick_at(100'000s);
+
+    EXPECT_TRUE(orders.empty());
+}
+
+TEST_F(HealingTest, a_leader_that_an_operator_replaces_hands_over_first) {
+    members[2].connected = true;
+    const auto replace = [&](std::size_t by) {
+        return upkeep->replace({Kind::replace, 1, members[by].member.address}).verdict;
+    };
+    EXPECT_EQ(replace(1), Verdict::refused) << "it votes already";
+    EXPECT_EQ(replace(3), Verdict::done);
+
+    tick_at(1s);
+    execute(Kind::promote, 4);
+    tick_at(2s);
+    EXPECT_TRUE(has_handed_over && orders.empty());
+    self = members[1].member;
+    elect_another_leader();
+    tick_at(3s);
+    execute(Kind::remove, 1);
 }
 
 }  // namespace
