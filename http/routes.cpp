@@ -59,7 +59,8 @@ constexpr Inputs some_rules{.values = "min to", .flags = "exclusive force", .lis
 constexpr Inputs a_restart{.values = "failed reason", .flags = "force renew", .lists = "after"};
 constexpr Inputs a_probe{.flags = "synced"};
 constexpr Inputs a_replacement{.flags = "replace"};
-constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server"};
+constexpr Inputs an_invitation{.values = "address hosts for", .flags = "server disposable"};
+constexpr Inputs two_servers{.values = "old new", .flags = "repeated"};
 constexpr Inputs a_join{.flags = "discard", .has_body = true};
 constexpr Inputs a_subject{.values = "of", .flags = "sites"};
 constexpr Inputs site_invitation{
@@ -206,6 +207,8 @@ constexpr Route table[] = {
      .put = {needs::write_key, put_kv},
      .remove = {needs::write_key, delete_kv}},
 
+    {.pattern = "/v1/operator/autopilot/health",
+     .get = {needs::read_core, with_parts<get_autopilot_health>}},
     {.pattern = "/v1/operator/raft/configuration",
      .get = {needs::read_core, with_parts<get_raft_configuration>}},
     {.pattern = "/v1/operator/raft/demote",
@@ -296,6 +299,8 @@ constexpr Route table[] = {
 
     {.pattern = "/v1/roster/servers/finish-upgrade",
      .put = {needs::operate, with_parts<put_finish_upgrade>}},
+    {.pattern = "/v1/roster/servers/replace",
+     .put = {needs::operate, with_parts<put_server_replacement>, two_servers}},
     {.pattern = "/v1/roster/services",
      .get = {needs::show_services, get_service_sums, Sight::everything}},
 

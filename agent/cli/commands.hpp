@@ -35,6 +35,7 @@ struct Choice {
 
 // `roster servers add`, `promote`, `demote`, `remove`.
 void add_server_changes(CLI::App& servers, Choice& choice);
+void add_server_replacement(CLI::App& servers, Choice& choice);
 
 // Adds --http-addr, for every command that talks to the agent.
 void add_http_addr(CLI::App& command, std::string& address);

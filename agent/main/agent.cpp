@@ -200,7 +200,8 @@ void Agent::start() {
          self.process.restart,
          known.clock_ms(),
          [&](std::string node) { return registry::retire_host(known.client, std::move(node)); },
-         self.core.server_list()});
+         self.core.server_list(),
+         self.core.door().order});
     try {
         parts_->start();
     } catch (...) {

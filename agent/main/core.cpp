@@ -59,6 +59,7 @@ Core::Core(asio::io_context& io,
         ensemble_ = "none";
     } else if (connect.empty()) {
         embedded_ = embed(server_options(membership), backup_options(config_));
+        if (membership.was_agent()) ensemble_ = membership.cluster();
     } else {
         ensemble_ = is_of_cluster_ ? membership.cluster() : connect;
         foreign_.emplace(io_, connect);

@@ -53,6 +53,7 @@ void await_core(const Identity& self) {
     self.core.wait();
     self.node.follows_asked = !self.follows_all();
     self.node.is_sidecar = self.config.cluster.sidecar && !self.core.is_embedded();
+    self.node.is_disposable = self.membership.is_disposable();
     if (!self.core.is_embedded()) return;
     self.node.raft_id = fmt::format("{:016x}", self.core.member());
     const auto& peers = self.config.coord.peer_address;

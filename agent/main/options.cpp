@@ -117,6 +117,7 @@ coord::ServerOptions core_options(const config::Config& config) {
     options.tls = coord.tls.files;
     options.peers = peer_options(coord);
     options.servers = coord.servers;
+    options.healing = {config.cluster.voters, config.cluster.replace_after};
     options.data_dir = config.data_dir / "coord";
     static_cast<coord::ServerLimits&>(options) = coord.limits;
     // The core must grant the session timeout that this agent asks for.

@@ -51,6 +51,7 @@ constexpr DeedWord deed_words[] = {
     {"PUT /v1/operator/raft/promote", Subject::cluster, "server promoted"},
     {"PUT /v1/operator/raft/demote", Subject::cluster, "server demoted"},
     {"PUT /v1/roster/servers/finish-upgrade", Subject::cluster, "upgrade finished"},
+    {"PUT /v1/roster/servers/replace", Subject::cluster, "replacement of a server ordered"},
     {"PUT /v1/roster/quarantine/restore/", Subject::cluster, "check restored"},
     {"PUT /v1/catalog/register", Subject::cluster, "registered by hand"},
     {"PUT /v1/catalog/deregister", Subject::cluster, "deregistered"},

@@ -14,6 +14,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <optional>
@@ -136,8 +137,58 @@ json::object encode_configuration(const Api& api, const coord::MembershipAnswer&
     return object;
 }
 
-coord::Task<Response>
-carry_out(AdminApi& api, const Request& request, coord::MembershipOrder order) {
+// Only the leader's list says how far the others are, so any other list is not healthy.
+json::object encode_health(const Api& api, const coord::MembershipAnswer& answer) {
+    const auto core = judge_servers(api, answer);
+    const auto majority = agent::overview::count_majority(core);
+    bool is_healthy = majority.working == majority.voters &&
+                      majority.voters >= answer.voters_wanted &&
+                      std::ranges::any_of(answer.servers, &coord::ListedServer::leads);
+    json::array servers;
+    for (const auto& server : answer.servers) {
+        if (server.role == coord::ListedServer::Role::waiting) continue;
+        const auto& judged = core.at(servers.size());
+        const bool works =
+            judged.is_connected && !judged.is_late && !judged.is_full && server.behind;
+        const auto listed = encode_server(api.catalog, server);
+        is_healthy = is_healthy && (works || !listed.at("Voter").as_bool());
+        servers.emplace_back(
+            json::object{{"ID", listed.at("ID")},
+                         {"Name", listed.at("Node")},
+                         {"Address", server.address},
+                         {"SerfStatus", judged.is_connected ? "alive" : "failed"},
+                         {"Leader", server.leads},
+                         {"LastIndex", server.behind ? answer.index - *server.behind : 0},
+                         {"Healthy", works},
+                         {"Voter", listed.at("Voter")}});
+    }
+    return {{"Healthy", is_healthy},
+            {"FailureTolerance", majority.may_fail},
+            {"Servers", std::move(servers)}};
+}
+
+Response
+reply_with_health(const Api& api, const Request& request, const coord::MembershipAnswer& answer) {
+    const auto health = encode_health(api, answer);
+    auto response = reply(request, health);
+    if (!health.at("Healthy").as_bool()) response.status = 429;  // as Consul does
+    return response;
+}
+
+Response
+reply_with_servers(const Api& api, const Request& request, const coord::MembershipAnswer& answer) {
+    auto servers = encode_configuration(api, answer);
+    // A change needs a majority, so a missing leader has just removed or demoted itself.
+    if (request.method != "GET" &&
+        std::ranges::none_of(answer.servers, &coord::ListedServer::leads))
+        servers["Advice"] = "It was the leader, so the other voters elect a new one now.\n";
+    return reply(request, servers);
+}
+
+coord::Task<Response> carry_out(AdminApi& api,
+                                const Request& request,
+                                coord::MembershipOrder order,
+                                decltype(reply_with_servers)* respond = reply_with_servers) {
     if (!api.parts.core.order) co_return refuse_without_core(api);
     std::function<coord::Task<coord::MembershipAnswer>()> work =
         [&core = api.parts.core, order = std::move(order)] { return core.order(order); };
@@ -149,7 +200,7 @@ carry_out(AdminApi& api, const Request& request, coord::MembershipOrder order) {
     }
     const auto status = statuses.at(static_cast<std::size_t>(answer->verdict));
     if (status != 200) co_return plain(status, std::move(answer->why));
-    co_return reply(request, encode_configuration(api, *answer));
+    co_return respond(api, request, *answer);
 }
 
 // Returns the host of the order's server; if that is unknown, its address or ID.
@@ -225,6 +276,11 @@ coord::Task<Response> get_raft_configuration(AdminApi& api, const Request& reque
         co_return refuse_cut_off(core.stand_in);
     coord::MembershipOrder order;
     co_return co_await carry_out(api, request, std::move(order));
+}
+
+coord::Task<Response> get_autopilot_health(AdminApi& api, const Request& request) {
+    coord::MembershipOrder order;
+    co_return co_await carry_out(api, request, std::move(order), reply_with_health);
 }
 
 coord::Task<Response> put_raft_peer(AdminApi& api, const Request& request) {

@@ -12,6 +12,8 @@
 namespace http {
 
 coord::Task<Response> get_raft_configuration(AdminApi& api, const Request& request);
+// Returns 429 unless all voters work, and there are as many as cluster.voters wants.
+coord::Task<Response> get_autopilot_health(AdminApi& api, const Request& request);
 coord::Task<Response> put_raft_peer(AdminApi& api, const Request& request);     // ?address=
 coord::Task<Response> delete_raft_peer(AdminApi& api, const Request& request);  // ?id= or ?address=
 coord::Task<Response> put_raft_promote(AdminApi& api, const Request& request);  // ?id= or ?address=

@@ -9,6 +9,9 @@
 #include "http/server/json.hpp"
 
 #include <boost/json.hpp>
+#include <fmt/format.h>
+
+#include <array>
 
 namespace http {
 namespace {
@@ -24,19 +27,26 @@ json::array encode_invitations(const std::vector<agent::authority::Invitation>& 
                                       {"Hosts", one.hosts},
                                       {"Used", one.used},
                                       {"UntilMs", one.until_ms},
+                                      {"Disposable", one.is_disposable},
                                       {"By", text(one.by)}});
     return out;
 }
 
+constexpr const char* only_here = "Only processes on the agent's own host can do this";
+
+bool is_from_here(const Request& request) {
+    return request.principal && request.principal->caller.address.empty();
+}
+
 coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
-    const auto& who = request.principal;
-    if (!who || !who->caller.address.empty())
-        co_return plain(403, "Only processes on the agent's own host can do this");
+    if (!is_from_here(request)) co_return plain(403, only_here);
     const auto answer = co_await api.agent.run<ClusterAnswer>(std::move(work), agent_patience);
     if (!answer) co_return refuse_late();
     if (!answer->refusal.empty()) co_return plain(answer->is_unknown ? 404 : 409, answer->refusal);
     json::object body{{"Restarts", answer->restarts}};
     if (!answer->token.empty()) body["Token"] = answer->token;
+    if (!answer->invitations.empty()) body["Ended"] = encode_invitations(answer->invitations);
+    if (answer->distrusts_secret) body["SecretDistrusted"] = true;
     if (request.method == "GET") body = {{"Invitations", encode_invitations(answer->invitations)}};
     auto done = reply(request, body);
     if (answer->restarts) done.status = 202;
@@ -84,6 +94,7 @@ coord::Task<Response> put_cluster_invite(ClusterApi& api, const Request& request
     agent::authority::InvitationTerms terms{.by = request.principal->describe() + " on " +
                                                   api.options.node};
     if (request.has("server")) terms.role = agent::authority::HostRole::server;
+    terms.is_disposable = request.has("disposable");
     if (request.has("hosts"))
         terms.hosts = agent::net::parse_decimal(request.query("hosts")).value_or(0);
     if (request.has("for"))
@@ -116,6 +127,26 @@ coord::Task<Response> put_cluster_join(ClusterApi& api, const Request& request) 
 coord::Task<Response> delete_cluster_host(ClusterApi& api, const Request& request) {
     Work work = [&door = api.parts, node = request.parameter] { return door.revoke(node); };
     return carry_out(api, request, std::move(work));
+}
+
+coord::Task<Response> put_server_replacement(ClusterApi& api, const Request& request) {
+    using agent::authority::ServerSwap;
+    constexpr std::array steps{"awaits_server", "catches_up", "swaps", "done"};
+    if (!is_from_here(request)) co_return plain(403, only_here);
+    const std::string old(request.query("old"));
+    const std::string successor(request.query("new"));
+    if (old.empty() || successor.empty()) co_return plain(400, "Must specify ?old and ?new");
+    request.is_noted = request.has("repeated");
+    std::function<coord::Task<ServerSwap>()> work = [&door = api.parts, old, successor] {
+        return door.replace_server(old, successor);
+    };
+    const auto swap = co_await api.agent.run(std::move(work), agent_patience);
+    if (!swap) co_return refuse_late();
+    if (swap->waits) co_return plain(503, swap->refusal);
+    if (!swap->refusal.empty()) co_return plain(swap->is_unknown ? 404 : 409, swap->refusal);
+    const json::object body{{"Step", steps.at(static_cast<std::size_t>(swap->step))},
+                            {"RaftID", fmt::format("{:016x}", swap->member)}};
+    co_return reply(request, body);
 }
 
 }  // namespace http

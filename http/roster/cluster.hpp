@@ -16,15 +16,19 @@ namespace http {
 coord::Task<Response> get_cluster(ClusterApi& api, const Request& request);
 // Takes ?replace. Returns 202: the agent restarts.
 coord::Task<Response> put_cluster_authority(ClusterApi& api, const Request& request);
-// Takes ?server, ?address, ?hosts and ?for. Returns {"Token"}, or 202 if the agent restarts: then ask
-// again.
+// Takes ?server, ?address, ?hosts, ?for and ?disposable. Returns {"Token"}, or 202 if the agent
+// restarts: then ask again.
 coord::Task<Response> put_cluster_invite(ClusterApi& api, const Request& request);
-// {"Invitations": [{"ID", "Role", "Hosts", "Used", "UntilMs", "By"}]}
+// {"Invitations": [{"ID", "Role", "Hosts", "Used", "UntilMs", "Disposable", "By"}]}. A host token has
+// 0 hosts.
 coord::Task<Response> get_cluster_invitations(ClusterApi& api, const Request& request);
 coord::Task<Response> delete_cluster_invitation(ClusterApi& api, const Request& request);
 // The body is the token; takes ?discard. Returns 202: the agent restarts.
 coord::Task<Response> put_cluster_join(ClusterApi& api, const Request& request);
-// Returns {"Restarts"}: true for a server, because the cluster then gets a new authority.
+// Returns {"Restarts"}: true for a server, because the cluster then gets a new authority. "Ended" then
+// lists the tokens that no longer work.
 coord::Task<Response> delete_cluster_host(ClusterApi& api, const Request& request);
+// Takes ?old, ?new and ?repeated. Returns {"Step", "RaftID"}: repeat it until the step is "done".
+coord::Task<Response> put_server_replacement(ClusterApi& api, const Request& request);
 
 }  // namespace http

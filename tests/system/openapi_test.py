@@ -436,6 +436,8 @@ class TwoHosts(BareHosts, Covering):
         self.restart(api, "cluster/authority?replace")
         api.expect(404, "DELETE", "cluster/host/nobody")
         self.hosts[0].roster("servers", "remove", "host2")
+        repeat_until(200, "servers/replace?old=host2&new=host3")
+        repeat_until(404, "servers/replace?old=nobody&new=host3")
         api.expect(202, "DELETE", "cluster/host/host2")
         self.expect_covered("cluster", self.succeeded)
 

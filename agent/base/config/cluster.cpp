@@ -8,7 +8,9 @@
 #include "agent/base/net/written_host.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <string>
 #include <string_view>
@@ -55,7 +57,44 @@ void take_join_file(TableReader& in,
                   key);
 }
 
+// Hosts that are not servers may have the same file, and then ignore these keys.
+void read_servers_settings(TableReader& in, Config& config) {
+    auto& cluster = config.cluster;
+    constexpr std::int64_t voters_max = 7;
+    in.take("voters", cluster.voters, integer<std::size_t>(1, voters_max));
+    if (cluster.voters > 0 && cluster.voters % 2 == 0)
+        in.report(R"("voters" must be odd: 3 survive the loss of one, and 5 of two)", "voters");
+    in.take("replace_after",
+            cluster.replace_after,
+            duration(std::chrono::seconds(5), std::chrono::days(30)));
+    if (in.has("replace_after") && !in.has("voters"))
+        in.report(R"("replace_after" needs "voters")", "replace_after");
+    in.take_list("tokens", cluster.tokens, text_that(token_name_rule, is_token_name));
+    if (!config.coord.connect.empty() || !config.coord.peer_listen.empty()) {
+        for (const auto* key : {"voters", "tokens"})
+            if (in.has(key))
+                in.report('"' + std::string(key) +
+                              "\" is not available with coord.connect or coord.peer_listen",
+                          key);
+    }
+    if (!cluster.tokens.empty() && !cluster.joins_at_start())
+        in.report(R"("tokens" needs "secret_file", from which the tokens are made)", "tokens");
+}
+
 }  // namespace
+
+bool is_token_name(std::string_view name) {
+    constexpr std::size_t bytes_max = 32;
+    constexpr std::size_t digits_max = 9;
+    const auto family = name.substr(0, name.find('.'));
+    const auto number = name.substr(std::min(family.size() + 1, name.size()));
+    const bool is_numbered = !number.empty() && number.size() <= digits_max &&
+                             number.find_first_not_of("0123456789") == std::string_view::npos;
+    return !family.empty() && family.size() <= bytes_max &&
+           family.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") ==
+               std::string_view::npos &&
+           (family == name || is_numbered);
+}
 
 void read_cluster(TableReader& in, Config& config) {
     auto& cluster = config.cluster;
@@ -63,6 +102,7 @@ void read_cluster(TableReader& in, Config& config) {
     take_join_file(in, "secret_file", config.coord, cluster.secret_file);
     take_join_file(in, "token_file", config.coord, cluster.token_file);
     in.take("sidecar", cluster.sidecar, boolean());
+    read_servers_settings(in, config);
     if (!cluster.secret_file.empty() && !in.has("servers"))
         in.report(R"("secret_file" needs "servers": the names of all servers)", "secret_file");
     if (!cluster.secret_file.empty() && cluster.sidecar)

@@ -18,6 +18,11 @@ class TableReader;
 
 void read_cluster(TableReader& in, Config& config);
 
+// For the names in cluster.tokens.
+bool is_token_name(std::string_view name);
+inline constexpr const char* token_name_rule =
+    R"(the name of a token, such as "web" or "web.2": up to 32 lower-case letters, digits, - and _)";
+
 // Returns the server that is one of the addresses, or else the only one with the node's name, with or
 // without a domain. Empty: there is none.
 std::string find_own_server(const std::vector<std::string>& servers,

@@ -139,6 +139,7 @@ struct NodeRecord {
     bool follows_asked = false;  // its agent knows only the services that the host asks for
     std::string virtual_range;   // connections.range, if its agent wants virtual addresses
     bool is_sidecar = false;     // it will not come back once it has stopped
+    bool is_disposable = false;  // its token says that it may be terminated at any time
     bool is_checker = false;     // its agent runs checks of machines without an agent
 
     bool operator==(const NodeRecord&) const = default;
@@ -242,6 +243,7 @@ constexpr auto fields_of(const NodeRecord*) {
         Field{&NodeRecord::follows_asked, {.znode = "followsAsked"}},
         Field{&NodeRecord::virtual_range, {.znode = "virtualRange"}, {.optional = true}},
         Field{&NodeRecord::is_sidecar, {.znode = "sidecar"}, {.optional = true}},
+        Field{&NodeRecord::is_disposable, {.znode = "disposable"}, {.optional = true}},
         Field{&NodeRecord::is_checker, {.znode = "checker"}, {.optional = true}},
     };
 }

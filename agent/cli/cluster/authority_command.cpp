@@ -151,6 +151,7 @@ int replace(const Console& console, const std::string& http_addr) {
     if (const auto* failure = std::get_if<ApiFailure>(&result))
         return complain(console, "authority replace", *failure);
     console.out << "The cluster gets a new certificate authority:\n" << new_authority_follows;
+    print_ended_tokens(console, result);
     return exit_ok;
 }
 

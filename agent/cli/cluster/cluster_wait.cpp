@@ -3,6 +3,8 @@
 #include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
 
+#include <fmt/format.h>
+
 #include <unistd.h>
 
 namespace agent::cli {
@@ -17,6 +19,32 @@ Input take_token(const Console& console, const std::string& given, std::string_v
                     << "invite' printed on a server: " << std::flush;
     constexpr std::size_t token_bytes_max = std::size_t{64} << 10U;
     return read_input_line(token_bytes_max);
+}
+
+void print_ended_tokens(const Console& console, const ApiResult& result) {
+    const auto describe = [](const JsonReader& in) {
+        const auto hosts = in.number("Hosts");
+        if (hosts == 0) return "  the host token " + in.text("ID") + "\n";
+        return fmt::format("  the invitation {} of {}, which had admitted {} of {} hosts\n",
+                           in.text("ID"),
+                           in.text("By"),
+                           in.number("Used"),
+                           hosts);
+    };
+    const auto text = read_object(result, [&](const JsonReader& in) {
+        std::string lines;
+        for (const auto& line : read_list(in, "Ended", describe)) lines += line;
+        if (!lines.empty())
+            lines = "\nThese tokens admit no more hosts. Replace them in your images and files:\n" +
+                    lines;
+        if (in.flag("SecretDistrusted"))
+            lines +=
+                "\nThe server knew the servers' secret. That secret admits no new server and no "
+                "host any more:\nwrite a new one to cluster.secret_file on all servers, and "
+                "make the host tokens again.\n";
+        return lines;
+    });
+    if (const auto* lines = std::get_if<std::string>(&text)) console.out << printable(*lines, "\n");
 }
 
 bool AgentStart::is_awaited(const ApiResult& result) {

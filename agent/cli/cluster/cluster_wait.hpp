@@ -20,6 +20,9 @@ inline constexpr const char* new_authority_follows =
     "'roster members' lists the hosts that are late. Save a copy of the new authority with\n"
     "'roster authority save'.\n";
 
+// Names the tokens that the change in this reply has ended.
+void print_ended_tokens(const Console& console, const ApiResult& result);
+
 // Returns `given`, or else a line of standard input: all users can read the arguments of programs, and
 // any of them could use the token first. `group`: "" for `roster join`, or "sites ".
 Input take_token(const Console& console, const std::string& given, std::string_view group);

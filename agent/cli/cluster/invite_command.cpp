@@ -1,16 +1,24 @@
+#include "agent/base/config/cluster.hpp"
+#include "agent/base/model/secret_text.hpp"
 #include "agent/base/net/duration.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/cli/cluster/cluster_wait.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/moment.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/table.hpp"
 #include "agent/cli/whole_number.hpp"
+#include "agent/cluster/authority/credentials.hpp"
+#include "agent/cluster/authority/host_token.hpp"
 #include "agent/cluster/authority/invitation.hpp"
 #include "agent/cluster/authority/join_token.hpp"
+#include "agent/cluster/authority/shared_secret.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
+#include <filesystem>
 #include <memory>
+#include <system_error>
 
 namespace agent::cli {
 namespace {
@@ -23,12 +31,40 @@ struct InviteOptions {
     std::string lasts;  // empty: a day
     std::string id;
     bool json = false;
+    std::string secret_file;
+    authority::TokenTerms terms;
 };
+
+int print_host_token(const Console& console, const InviteOptions& options) {
+    std::error_code missing;
+    if (may_be_key(options.secret_file) && !std::filesystem::exists(options.secret_file, missing))
+        return complain(console,
+                        "invite",
+                        {exit_failed, "--secret-file needs the path of a file, not its content"});
+    const auto secret = authority::read_secret(options.secret_file);
+    if (!secret.value) return complain(console, "invite", {exit_failed, secret.error});
+    if (!options.address.empty() && !net::is_host(options.address))
+        return complain(
+            console, "invite", {exit_usage, options.address + " is not a name or an IP address"});
+    auto terms = options.terms;
+    if (const auto lasts = net::parse_duration(options.lasts))
+        terms.until_ms = console.clock_ms() + lasts->count();
+    auto token = authority::make_host_token(*secret.value, terms);
+    if (!options.address.empty())
+        token.address = net::format(net::HostPort{options.address, authority::client_tls_port});
+    console.out << format(token) << "\n";
+    if (console.shows_progress)
+        console.err << "Put this token into cluster.token_file of the hosts. It works once the "
+                       "servers have tokens = [\""
+                    << terms.name << "\"] in [cluster].\n";
+    return exit_ok;
+}
 
 int invite(const Console& console, const InviteOptions& options) {
     const ApiClient api(options.http_addr);
     auto path = "/v1/roster/cluster/invite?address=" + coord::percent_encode(options.address);
     if (options.server) path += "&server";
+    if (options.terms.is_disposable) path += "&disposable";
     if (options.hosts != 1) path += "&hosts=" + std::to_string(options.hosts);
     if (const auto lasts = net::parse_duration(options.lasts))
         path += "&for=" + net::format_duration(*lasts);
@@ -52,10 +88,13 @@ int invite(const Console& console, const InviteOptions& options) {
 
 int list_invitations(const Console& console, const InviteOptions& options) {
     const auto read_row = [&console](const JsonReader& in) {
+        const auto hosts = in.number("Hosts");
+        const auto until_ms = in.number("UntilMs");
         return Row{in.text("ID"),
-                   in.text("Role"),
-                   std::to_string(in.number("Used")) + " of " + std::to_string(in.number("Hosts")),
-                   format_moment(in.number("UntilMs"), console.clock_ms()),
+                   in.text("Role") + (in.flag("Disposable") ? ", disposable" : ""),
+                   hosts == 0 ? "-"
+                              : std::to_string(in.number("Used")) + " of " + std::to_string(hosts),
+                   until_ms == 0 ? "-" : format_moment(until_ms, console.clock_ms()),
                    or_dash(in.text("By"))};
     };
     const auto reply = ApiClient(options.http_addr).get("/v1/roster/cluster/invitations");
@@ -72,8 +111,8 @@ int list_invitations(const Console& console, const InviteOptions& options) {
 
 int revoke_invitation(const Console& console, const InviteOptions& options) {
     const auto token = authority::parse_token(options.id);
-    const auto id =
-        token ? authority::invitation_id(authority::hash_of(token->secret)) : options.id;
+    auto id = token ? authority::invitation_id(authority::hash_of(token->secret)) : options.id;
+    if (const auto terms = authority::parse_terms(token ? token->terms : "")) id = terms->name;
     const auto reply =
         ApiClient(options.http_addr)
             .send("DELETE", "/v1/roster/cluster/invitations/" + coord::percent_encode(id));
@@ -97,7 +136,7 @@ void add_invitation_commands(CLI::App& invite, Choice& choice) {
     auto* revoke = invite.add_subcommand(
         "revoke", "Revoke an invitation, so that no more hosts can join with it");
     const auto revoking = std::make_shared<InviteOptions>();
-    revoke->add_option("id", revoking->id, "The invitation's id or token")
+    revoke->add_option("id", revoking->id, "The id that 'roster invite list' shows, or the token")
         ->type_name("ID")
         ->required();
     add_http_addr(*revoke, revoking->http_addr);
@@ -119,7 +158,9 @@ and paste the token. With three servers, the cluster survives the loss of one.
 
 Examples:
   roster invite --server          Invite a host that becomes a server
-  roster invite --hosts 20        Invite twenty hosts that are not servers)");
+  roster invite --hosts 20        Invite twenty hosts that are not servers
+  roster invite --secret-file secret --disposable
+                                  Make a token for an image, on any machine)");
     const auto options = std::make_shared<InviteOptions>();
     command->add_flag("--server",
                       options->server,
@@ -144,12 +185,40 @@ Examples:
             if (!lasts) return std::string("must be a duration such as 2h or 7d, a year at most");
             return find_fault(authority::InvitationTerms{.lasts = *lasts});
         });
+    command
+        ->add_flag("--disposable",
+                   options->terms.is_disposable,
+                   "Forget these hosts when they are gone, and let new ones take their names")
+        ->excludes("--server");
+    auto* const in_advance =
+        command
+            ->add_option(
+                "--secret-file",
+                options->secret_file,
+                "Make the token from the servers' secret, without a cluster. It admits any "
+                "number of hosts, and expires only with --for")
+            ->type_name("FILE")
+            ->excludes("--server")
+            ->excludes("--hosts");
+    command
+        ->add_option("--name",
+                     options->terms.name,
+                     "The name of that token in the servers' cluster.tokens (default: hosts)")
+        ->type_name("NAME")
+        ->needs(in_advance)
+        ->check([](const std::string& name) {
+            return config::is_token_name(name) ? ""
+                                               : "must be " + std::string(config::token_name_rule);
+        });
     add_http_addr(*command, options->http_addr);
     command->require_subcommand(0, 1);
     add_invitation_commands(*command, choice);
-    command->callback([command, options, &choice] {
+    command->callback([command, options, in_advance, &choice] {
         if (!command->get_subcommands().empty()) return;
-        choice.command = [options, &console = choice.console] { return invite(console, *options); };
+        const auto run = in_advance->count() > 0 ? print_host_token : invite;
+        choice.command = [options, run, &console = choice.console] {
+            return run(console, *options);
+        };
     });
 }
 

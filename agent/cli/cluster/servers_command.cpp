@@ -78,7 +78,7 @@ int print_servers(const Console& console, const ServersOptions& options) {
 
 void add_servers_command(CLI::App& app, Choice& choice) {
     auto* command = app.add_subcommand(
-        "servers", "List, add or remove the servers, which keep the cluster's data");
+        "servers", "List, replace, add or remove the servers, which keep the cluster's data");
     command->footer(
         R"(A server is an agent that keeps a copy of the cluster's data. Together, the
 servers form the core. A write needs a majority of the voters; a stand-by keeps
@@ -88,6 +88,7 @@ a copy, but does not vote.)");
     add_http_addr(*command, options->http_addr);
     command->require_subcommand(0, 1);
     add_server_changes(*command, choice);
+    add_server_replacement(*command, choice);
     command->callback([command, options, &choice] {
         if (!command->get_subcommands().empty()) return;
         choice.command = [options, &console = choice.console] {

@@ -137,7 +137,8 @@ private:
 
     // A host needs these until it has joined. A server goes on using the secret, to admit others.
     void check_join_files(const config::Config& config) {
-        const auto& [servers, secret_file, token_file, sidecar] = config.cluster;
+        const auto& secret_file = config.cluster.secret_file;
+        const auto& token_file = config.cluster.token_file;
         std::error_code unknown;  // Another user cannot look into the data directory.
         const bool has_joined = fs::exists(config.data_dir / "authority", unknown) || unknown;
         const auto fault = secret_file.empty() ? "" : authority::read_secret(secret_file).error;
@@ -145,10 +146,7 @@ private:
         if (has_joined) return;
         if (!fault.empty()) report("cluster.secret_file: " + fault, {secret_file});
         if (token_file.empty()) return;
-        auto token = authority::read_credential(token_file);
-        if (token.value && !authority::parse_token(*token.value))
-            token.error =
-                token_file.string() + ": it does not contain a complete token from 'roster invite'";
+        const auto token = authority::read_tokens(token_file);
         if (!token.error.empty()) report("cluster.token_file: " + token.error, {token_file});
     }
 

@@ -5,21 +5,23 @@
 // Thread:  agent, on a server of the core.
 // Holds:   the same key gets its certificate again; an invitation admits no more keys than it is
 //          for. A new key takes the name of a server that proves the shared secret, and of a sidecar
-//          without a session, unless an operator has revoked that host.
+//          or a disposable host without a session, unless an operator has revoked that host. An
+//          agent that becomes a server keeps its key.
 // Fails:   a sentence for the user. Then nothing has changed, or a retry completes the change.
 
 #include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/invitation.hpp"
 #include "agent/cluster/authority/join_messages.hpp"
+#include "agent/cluster/authority/token_watch.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/awaited.hpp"
-#include "coord/base/fallible.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -37,36 +39,45 @@ public:
     explicit Admissions(AuthorityTree tree) : tree_(std::move(tree)) {}
 
     [[nodiscard]] const AuthorityTree& tree() const { return tree_; }
+    [[nodiscard]] TokenWatch& token_watch() { return token_watch_; }
     // Answers an encoded JoinRequest.
     coord::Task<std::string> answer(std::string request, std::string from);
-    // Takes the sidecars that the master has forgotten off the list.
-    coord::Task<void> forget_sidecars();
 
 private:
-    // Replaces the refusal of a renewal if the host was revoked.
-    coord::Task<JoinAnswer> name_revocation(JoinRequest request, JoinAnswer refusal);
-    coord::Task<JoinAnswer> judge(JoinRequest request, std::string from);
-    coord::Task<JoinAnswer>
-    refuse_entry(std::string invitation, coord::Stat as_read, std::string why);
-    // Returns the listed host, or the refusal.
-    coord::Task<std::variant<AdmittedHost, JoinAnswer>>
-    admit(JoinRequest request, std::string key, std::string from);
-    coord::Task<JoinAnswer> admit_server(JoinRequest request, std::string key, std::string from);
-    coord::Task<JoinAnswer> renew(JoinRequest request, std::string key, std::string from);
-    // Lists a new host, in one transaction with `also`.
-    coord::Task<coord::Fallible> enter(AdmittedHost listed, std::vector<coord::Op> also);
-    // The same for one that uses an invitation, which has this stat.
-    coord::Task<coord::Fallible> enter_invited(AdmittedHost listed,
-                                               coord::SetDataOp use,
-                                               coord::Stat invitation,
-                                               bool is_sidecar);
-    // Takes the sidecar with this name off the list, unless it has a session or was admitted later.
-    coord::Task<void> forget_sidecar(std::string node, std::int64_t admitted_before_ms);
+    struct Applicant {
+        JoinRequest request;
+        std::string from;
+        std::string key = {};
+        std::optional<AdmittedHost> known = {};  // if its key is listed
+        bool is_genuine = false;                 // It has proven a token or the secret.
+
+        [[nodiscard]] AdmittedHost as(HostRole role) const;
+    };
+    // The listed host, or the refusal.
+    using Admitted = std::variant<AdmittedHost, JoinAnswer>;
+
+    // Replaces the refusal of a renewal if the host was revoked or replaced.
+    coord::Task<JoinAnswer> name_end(Applicant& host, JoinAnswer refusal);
+    coord::Task<JoinAnswer> judge(Applicant& host);
+    coord::Task<Admitted> admit(Applicant& host);
+    coord::Task<Admitted> admit_invited(Applicant& host);
+    coord::Task<Admitted> admit_by_host_token(Applicant& host);
+    coord::Task<Admitted> admit_server(Applicant& host);
+    coord::Task<std::string> refuse_server(AdmittedHost listed, std::vector<AdmittedHost> all);
+    coord::Task<JoinAnswer> renew(const Applicant& host);
+    // Lists a host with a token, in one transaction with `also`. The token was made at `made_at`.
+    coord::Task<Admitted> enter_invited(const Applicant& host,
+                                        AdmittedHost listed,
+                                        std::vector<coord::Op> also,
+                                        coord::Zxid made_at);
+    coord::Task<Admitted>
+    enter(const Applicant& host, AdmittedHost listed, std::vector<coord::Op> also);
     coord::Task<JoinAnswer> refuse_used(Invitation invitation);
-    coord::Task<JoinAnswer> certify(JoinRequest request, std::string key, AdmittedHost listed);
+    coord::Task<JoinAnswer> certify(const JoinRequest& request, AdmittedHost listed);
     [[nodiscard]] bool has_attempts(const std::string& from);
 
     const AuthorityTree tree_;
+    TokenWatch token_watch_;
     std::map<std::string, std::size_t> failures_;  // by address, in this minute
     std::int64_t minute_ = 0;
     // Hosts are admitted one after the other, because many of them change one invitation.

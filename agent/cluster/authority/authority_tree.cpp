@@ -3,6 +3,7 @@
 #include "agent/base/model/record_json.hpp"
 #include "agent/base/model/service.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/log.hpp"
 #include "coord/base/path_component.hpp"
 
@@ -11,7 +12,9 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +30,14 @@ std::string authority_path(const std::string& cluster) { return "/roster/authori
 
 std::string claim_of(const std::string& node) {
     return "names/" + escape_component(fold_case(node));
+}
+
+std::string sidecar_of(const std::string& node) {
+    return "sidecars/" + escape_component(fold_case(node));
+}
+
+std::string host_record_of(const std::string& node) {
+    return std::string(hosts_root) + "/" + escape_component(node);
 }
 
 coord::CreateOp create_for_servers(std::string path, std::string data) {
@@ -58,13 +69,18 @@ bool is_certifiable(std::string_view node) {
            std::all_of(node.begin(), node.end(), is_plain);
 }
 
+std::int64_t AdmittedHost::certified_ms() const { return until_ms - in_ms(certificate_lasts); }
+
 std::string AdmittedHost::encode() const {
-    return json::serialize(json::object{{"node", host.node},
-                                        {"role", json::string(format(host.role))},
-                                        {"member", fmt::format("{:016x}", host.member)},
-                                        {"address", host.addresses.front()},
-                                        {"until", until_ms},
-                                        {"authority", authority}});
+    json::object out{{"node", host.node},
+                     {"role", json::string(format(host.role))},
+                     {"member", fmt::format("{:016x}", host.member)},
+                     {"address", host.addresses.front()},
+                     {"until", until_ms},
+                     {"authority", authority}};
+    if (!token.empty()) out["token"] = token;
+    if (is_retired) out["retired"] = true;
+    return json::serialize(out);
 }
 
 AdmittedHost AdmittedHost::decode(std::string_view text) {
@@ -77,6 +93,8 @@ AdmittedHost AdmittedHost::decode(std::string_view text) {
     AdmittedHost listed{
         {in.text("node"), role, 0, {in.text("address")}}, in.number("until"), in.text("authority")};
     std::from_chars(member.data(), member.data() + member.size(), listed.host.member, 16);
+    listed.token = in.text("token");
+    listed.is_retired = in.flag("retired");
     return listed;
 }
 
@@ -126,11 +144,55 @@ coord::Task<std::variant<std::monostate, Refusal>> AuthorityTree::found(Certifie
     co_return std::monostate();
 }
 
-coord::Task<std::optional<std::vector<AdmittedHost>>> AuthorityTree::list() const {
-    const auto keys = co_await client.get_children(path("keys"));
+coord::Task<void> AuthorityTree::make_parent(std::string below) const {
+    const auto found = co_await client.exists(path(below));
+    std::vector<coord::Op> ops{create_for_servers(path(below), "")};
+    if (!found) static_cast<void>(co_await client.multi(std::move(ops)));
+}
+
+coord::Task<coord::Fallible> AuthorityTree::enter(AdmittedHost listed,
+                                                  std::vector<coord::Op> also) const {
+    const auto& host = listed.host;
+    also.emplace_back(create_for_servers(path(claim_of(host.node)), listed.key));
+    also.emplace_back(create_for_servers(path("keys/" + listed.key), listed.encode()));
+    const auto made = co_await client.multi(std::move(also));
+    if (made && made->first_error() == coord::Errc::node_exists) {
+        co_return coord::failure(
+            "the cluster has a host named " + host.node +
+            ": set another \"node\" in this host's roster.toml, or run 'roster members revoke " +
+            host.node + "' there if it is gone, and join again");
+    }
+    if (!made || made->first_error() != coord::Errc::ok) co_return coord::failure(no_answer);
+    coord::logger("agent.authority")
+        .info("host admitted node={} role={} address={}",
+              host.node,
+              format(host.role),
+              host.addresses.front());
+    co_return coord::Fallible();
+}
+
+coord::Task<bool> AuthorityTree::has_session(std::string node) const {
+    const auto here = co_await client.exists(node_path(node));
+    co_return here || here.error() != coord::Errc::no_node;
+}
+
+// One that has just been admitted has had no time to connect.
+coord::Task<bool> AuthorityTree::is_forgotten(AdmittedHost listed) const {
+    if (clock_ms() - listed.certified_ms() < in_ms(std::chrono::minutes(1))) co_return false;
+    const auto all = co_await client.exists(std::string(hosts_root));
+    const auto record = co_await client.exists(host_record_of(listed.host.node));
+    if (!all || record || record.error() != coord::Errc::no_node) co_return false;
+    const bool is_here = co_await has_session(listed.host.node);
+    co_return !is_here;
+}
+
+coord::Task<std::optional<std::vector<AdmittedHost>>> AuthorityTree::list(std::string below) const {
+    const auto keys = co_await client.get_children(path(below));
+    if (keys.error() == coord::Errc::no_node && below != "keys")
+        co_return std::vector<AdmittedHost>();
     if (!keys) co_return std::nullopt;
     std::vector<std::string> paths;
-    for (const auto& key : keys->names) paths.push_back(path("keys/" + key));
+    for (const auto& key : keys->names) paths.push_back(path(below) + "/" + key);
     const auto read = co_await client.get_data_of(std::move(paths));
     if (!read) co_return std::nullopt;
     std::vector<AdmittedHost> all;
@@ -140,6 +202,7 @@ coord::Task<std::optional<std::vector<AdmittedHost>>> AuthorityTree::list() cons
         if (!host) continue;  // It has just been revoked.
         all.push_back(AdmittedHost::decode(host->data));
         all.back().key = keys->names[i];
+        all.back().version = host->stat.version;
     }
     co_return all;
 }
@@ -154,6 +217,7 @@ AuthorityTree::find(const std::string& node) const {
     if (!read) co_return Refusal{no_answer};
     auto host = AdmittedHost::decode(read->data);
     host.key = key->data;
+    host.version = read->stat.version;
     co_return host;
 }
 

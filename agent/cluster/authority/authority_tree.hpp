@@ -13,6 +13,7 @@
 #include "agent/cluster/authority/certificates.hpp"
 #include "agent/cluster/authority/credentials.hpp"
 #include "coord/base/async.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/tls_peer.hpp"
 #include "coord/client/client.hpp"
 
@@ -31,10 +32,16 @@ namespace agent::authority {
 inline constexpr std::size_t host_name_bytes_max = 64;  // RFC 5280 §A.1, ub-common-name
 inline constexpr const char* no_answer = "the cluster did not answer in time: try again";
 
-// Below it are `invitations`, `names`, `keys`, `current`, `sidecars` and `revoked`.
+// Below it are `invitations`, `names`, `keys`, `current`, `sidecars`, `revoked`, `replaced` and
+// `tokens`.
 std::string authority_path(const std::string& cluster);
 // Returns the znode below that path which reserves a name for one host.
 std::string claim_of(const std::string& node);
+// Returns the znode below that path which says that a host is a sidecar or disposable. It has the
+// host's key.
+std::string sidecar_of(const std::string& node);
+// Returns the znode by which the master remembers a host.
+std::string host_record_of(const std::string& node);
 coord::CreateOp create_for_servers(std::string path, std::string data);
 
 struct CurrentAuthority {
@@ -56,6 +63,11 @@ struct AdmittedHost {
     std::string authority;      // the key of the authority that the host is known to have
     std::string key = {};       // its own: the znode's name
     std::int32_t version = 0;   // of the znode
+    std::string token = {};     // of a disposable host: its token's name, or its invitation's id
+    bool is_retired = false;    // of a replaced server: an operator has ordered that
+
+    // Returns when it last got a certificate.
+    [[nodiscard]] std::int64_t certified_ms() const;
 
     [[nodiscard]] std::string encode() const;
     static AdmittedHost decode(std::string_view text);
@@ -80,7 +92,17 @@ struct AuthorityTree {
     // Creates the znodes, and lists this server. Repeated calls do nothing.
     [[nodiscard]] coord::Task<std::variant<std::monostate, Refusal>>
     found(CertifiedHost self) const;
-    [[nodiscard]] coord::Task<std::optional<std::vector<AdmittedHost>>> list() const;
+    // Creates one of the znodes below the root that only some clusters need, if it is missing.
+    [[nodiscard]] coord::Task<void> make_parent(std::string below) const;
+    [[nodiscard]] coord::Task<std::optional<std::vector<AdmittedHost>>>
+    list(std::string below = "keys") const;
+    // Lists a new host, in one transaction with `also`.
+    [[nodiscard]] coord::Task<coord::Fallible> enter(AdmittedHost listed,
+                                                     std::vector<coord::Op> also) const;
+    // Whether the agent of this host has a session. True if that is not known.
+    [[nodiscard]] coord::Task<bool> has_session(std::string node) const;
+    // Whether the host is not in `roster members`. False if that is not known.
+    [[nodiscard]] coord::Task<bool> is_forgotten(AdmittedHost listed) const;
     [[nodiscard]] coord::Task<std::variant<AdmittedHost, Refusal>>
     find(const std::string& node) const;
     // Takes the host off the list, in one transaction with `also`.

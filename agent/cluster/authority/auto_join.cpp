@@ -2,11 +2,14 @@
 #include "agent/cluster/authority/auto_join.hpp"
 
 #include "agent/base/net/connect.hpp"
+#include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/interfaces.hpp"
 #include "agent/cluster/authority/cluster_config.hpp"
 #include "agent/cluster/authority/cluster_door.hpp"
 #include "agent/cluster/authority/credentials.hpp"
 #include "agent/cluster/authority/first_server.hpp"
+#include "agent/cluster/authority/former_core.hpp"
+#include "agent/cluster/authority/founders.hpp"
 #include "agent/cluster/authority/founding.hpp"
 #include "agent/cluster/authority/join_token.hpp"
 #include "agent/cluster/authority/joining.hpp"
@@ -15,39 +18,31 @@
 #include "coord/base/async.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/file.hpp"
+#include "coord/base/parsed.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
+#include <fstream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace agent::authority {
 namespace {
 
-constexpr const char* given_up_file = "given-up";
+constexpr const char* pledge_file = "founding";
 
 ClusterAnswer defer(std::string why) { return {.refusal = std::move(why), .waits = true}; }
 
 }  // namespace
 
-bool keeps_core(const std::filesystem::path& data_dir) {
-    namespace fs = std::filesystem;
-    const auto core = data_dir / "coord";
-    if (!fs::exists(core / given_up_file)) return fs::exists(core);
-    const auto old = data_dir / "coord.replaced";
-    fs::remove_all(old);
-    fs::rename(core, old);
-    fs::remove(old / given_up_file);
-    return false;
-}
-
-AutoJoin::AutoJoin(const ThisHost& host, Joining& joining)
-    : host_(host), joining_(joining), pause_(host.io) {}
+AutoJoin::AutoJoin(const ThisHost& host, Joining& joining, bool is_member)
+    : host_(host), joining_(joining), is_member_(is_member), pause_(host.io) {}
 
 void AutoJoin::start() { coord::spawn(host_.io, "join at start", run()); }
 
@@ -68,12 +63,16 @@ coord::Task<void> AutoJoin::run() {
         const auto answer = co_await refuse_if_thrown(attempt());
         if (answer.refusal.empty() || is_stopped_) break;
         waits_for_ = "this host has not joined its cluster: " + answer.refusal;
-        if (!answer.waits || std::chrono::steady_clock::now() >= patient_until)
-            outside_.raise(waits_for_);
-        pause_.expires_after(answer.waits ? waiting.next() : refused.next());
+        const bool is_told = !answer.waits || std::chrono::steady_clock::now() >= patient_until;
+        if (is_told && !is_member_) outside_.raise(waits_for_);
+        // A fleet may give the same files to all hosts, and list only some of them.
+        if (is_told && is_member_ && (!answer.is_unknown || host_.cluster.token_file.empty()))
+            no_server_.raise("it has the servers' secret, but is not a server: " + answer.refusal);
+        pause_.expires_after(answer.waits && !is_member_ ? waiting.next() : refused.next());
         co_await pause_.async_wait(coord::use_tuple);
     }
     outside_.clear();
+    no_server_.clear();
 }
 
 coord::Task<ClusterAnswer> AutoJoin::attempt() {
@@ -81,66 +80,140 @@ coord::Task<ClusterAnswer> AutoJoin::attempt() {
     if (!cluster.joins_at_start())
         co_return defer("set cluster.secret_file (ROSTER_CLUSTER_SECRET_FILE) on a server, or "
                         "cluster.token_file (ROSTER_CLUSTER_TOKEN_FILE), or use 'roster join'");
-    if (host_.has_core) co_return co_await give_up_core();
+    if (host_.has_core && !is_member_) co_return co_await give_up_core();
     if (!cluster.secret_file.empty()) {
-        auto own = co_await find_own_entry();
-        if (!own.empty()) co_return co_await join_or_found(std::move(own));
+        auto place = co_await find_place();
+        if (!place.entry.empty()) co_return co_await join_or_found(std::move(place));
     }
-    if (cluster.token_file.empty()) {
-        co_return defer(fmt::format("no entry of cluster.servers ({}) is this host's name, {}, or "
+    if (!cluster.token_file.empty() && !is_member_) co_return co_await use_tokens();
+    auto answer = defer(fmt::format("no entry of cluster.servers ({}) is this host's name, {}, or "
                                     "resolves to one of its addresses",
                                     fmt::join(cluster.servers, ", "),
                                     host_.node));
-    }
-    const auto file = cluster.token_file.string();
-    auto token = read_credential(file);
-    if (!token.value) co_return defer(std::move(token.error));
-    if (!parse_token(*token.value))
-        co_return defer(file + ": it does not contain a complete token from 'roster invite'");
-    co_return co_await joining_.join(std::move(*token.value), false);
+    answer.is_unknown = true;
+    co_return answer;
 }
 
+// The next start examines the core again, and only then sets it aside.
 coord::Task<ClusterAnswer> AutoJoin::give_up_core() {
-    const auto loss = co_await joining_.find_loss();
-    const auto core = host_.data_dir / "coord";
+    const auto loss = co_await find_loss(host_.client, host_.data_dir);
     if (!loss.empty())
         co_return refuse(loss +
                          ". If there is no cluster yet, 'roster invite' here creates one with this "
                          "data. To discard the data, stop the agent and delete " +
-                         core.string());
-    coord::replace_file(core / given_up_file, "");
+                         (host_.data_dir / "coord").string());
     host_.restart("it joins the cluster of its configuration");
     co_return ClusterAnswer{.restarts = true};
 }
 
-coord::Task<std::string> AutoJoin::find_own_entry() {
-    if (auto own = own_entry(host_.network, host_.cluster, host_.node); !own.empty()) co_return own;
-    const auto addresses = host_.network.list_addresses();
-    const auto is_own = [&](const auto& one) {
-        return net::find_address(addresses, one) != nullptr;
-    };
-    for (const auto& server : host_.cluster.servers) {
-        const auto found = co_await net::resolve_host(host_.io, server);
-        if (found.value && std::ranges::any_of(*found.value, is_own)) co_return server;
+// Returns the answer to the newest token, unless an older one works.
+coord::Task<ClusterAnswer> AutoJoin::use_tokens() {
+    const auto tokens = read_tokens(host_.cluster.token_file);
+    if (!tokens.value) co_return defer(tokens.error);
+    std::optional<ClusterAnswer> first;
+    for (const auto& token : *tokens.value) {
+        const auto answer = co_await joining_.join_from_file(token);
+        if (answer.refusal.empty()) co_return answer;
+        if (!first) first = answer;
+        first->waits = first->waits && answer.waits;
     }
-    co_return std::string();
+    co_return first.value_or(ClusterAnswer());
 }
 
-coord::Task<ClusterAnswer> AutoJoin::join_or_found(std::string own) {
-    auto secret = read_secret(host_.cluster.secret_file);
-    if (!secret.value) co_return defer(std::move(secret.error));
-    const bool is_first = own == host_.cluster.servers.front();
-    if (is_first) {
-        if (!first_)
-            first_ = std::make_shared<FirstServer>(host_.io, host_.cluster, host_.clock_ms());
-        if (auto why = first_->listen(host_.network, client_tls_port); !why.empty())
-            co_return refuse(std::move(why));
+coord::Task<AutoJoin::Place> AutoJoin::find_place() {
+    const auto& cluster = host_.cluster;
+    const auto addresses = host_.network.list_addresses();
+    const auto is_own = [&](const auto& one) {
+        return net::find_address(addresses, one) != nullptr || net::is_loopback_host(one);
+    };
+    Place place{own_entry(host_.network, cluster, host_.node)};
+    for (const auto& server : cluster.servers) {
+        const bool is_needed = cluster.voters > 0 || place.entry.empty() ||
+                               (server == place.entry && server == cluster.servers.front());
+        coord::Parsed<std::vector<std::string>> found;
+        if (is_needed) found = co_await net::resolve_host(host_.io, server);
+        auto others = found.value.value_or(std::vector<std::string>());
+        const auto own = std::ranges::find_if(
+            others, [&](const auto& one) { return net::find_address(addresses, one) != nullptr; });
+        if (own != others.end() && place.entry.empty()) {
+            place.entry = server;
+            place.address = *own;
+        }
+        const bool has_own = std::erase_if(others, is_own) > 0;
+        if (server == place.entry && has_own) place.others = others;
+        if (server != place.entry && !found.error.empty()) place.unresolved = found.error;
+        if (cluster.voters == 0 || (server == place.entry && !has_own))
+            others.assign(server == place.entry ? 0 : 1, server);
+        for (const auto& other : others)
+            place.servers.push_back(net::format(net::HostPort{other, client_tls_port}));
     }
-    auto answer = co_await joining_.join_by_secret(std::move(*secret.value), own);
-    if (!is_first || !answer.waits || is_stopped_) co_return answer;
+    co_return place;
+}
+
+// Returns why it cannot.
+std::string AutoJoin::open_port() {
+    if (!first_) first_ = std::make_shared<FirstServer>(host_.io, host_.cluster, host_.clock_ms());
+    if (self_.id.empty() && host_.cluster.voters > 0) {
+        self_.id = joining_.id();
+        std::ifstream in(host_.data_dir / pledge_file);
+        std::string owner;  // The file may have come with an image.
+        if (std::getline(in, owner) && owner == self_.id) std::getline(in, self_.pledge);
+        first_->show(self_);
+    }
+    return first_->listen(host_.network, client_tls_port);
+}
+
+coord::Task<ClusterAnswer> AutoJoin::join_or_found(Place place) {
+    const auto& cluster = host_.cluster;
+    auto secret = read_secret(cluster.secret_file);
+    if (!secret.value) co_return defer(std::move(secret.error));
+    const bool may_found =
+        !is_member_ && (cluster.voters > 0 || place.entry == cluster.servers.front());
+    if (auto why = may_found ? open_port() : ""; !why.empty()) co_return refuse(std::move(why));
+    // A name that only resolves to this host may get more addresses later.
+    const bool goes_by_address = cluster.voters > 0 && !place.address.empty();
+    const auto own = goes_by_address ? std::string() : place.entry;
+    Joining::Refusals refusals;
+    auto answer = co_await joining_.join_by_secret(*secret.value, own, place.servers, refusals);
+    if (!may_found || !answer.waits || is_stopped_) co_return answer;
+    if (cluster.voters > 0) {
+        if (!place.unresolved.empty()) co_return defer(place.unresolved);
+        co_return found_with(refusals, goes_by_address ? place.address : own);
+    }
+    if (!place.others.empty())
+        co_return defer(fmt::format("{} also leads to other machines ({}): set cluster.voters on "
+                                    "all servers, so that they found one cluster together",
+                                    own,
+                                    fmt::join(place.others, ", ")));
     if (auto missing = first_->waits_for(); !missing.empty()) co_return defer(std::move(missing));
     first_->stop();
     co_return Founding(host_, {}).found(own);
+}
+
+ClusterAnswer AutoJoin::found_with(const Joining::Refusals& refusals, const std::string& address) {
+    std::vector<EmptyServer> others;
+    for (const auto& [server, answer] : refusals) {
+        if (answer.founder_id.empty())
+            return defer("no server admits it, and a new cluster needs all listed machines, each "
+                         "without data: " +
+                         answer.refusal);
+        others.push_back({answer.founder_id, answer.pledge, server});
+    }
+    const auto file = host_.data_dir / pledge_file;
+    const auto step = decide_founding(self_, others, host_.cluster.voters, make_secret());
+    if (step.pledge != self_.pledge) {
+        coord::replace_file(file, self_.id + "\n" + step.pledge + "\n");
+        self_.pledge = step.pledge;
+        first_->show(self_);
+    }
+    if (step.is_stuck)
+        return defer(step.waits_for +
+                     ". If that server will not come back, stop the agent and "
+                     "delete " +
+                     file.string());
+    if (!step.waits_for.empty()) return defer(step.waits_for);
+    first_->stop();
+    return Founding(host_, {}).found(address);
 }
 
 }  // namespace agent::authority

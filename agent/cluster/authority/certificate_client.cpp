@@ -3,9 +3,12 @@
 #include "agent/base/net/connect.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/within.hpp"
+#include "agent/cluster/authority/credentials.hpp"
+#include "agent/cluster/authority/host_token.hpp"
 #include "agent/cluster/authority/join_frame.hpp"
 #include "agent/cluster/authority/shared_secret.hpp"
 #include "coord/base/encoding.hpp"
+#include "coord/base/fallible.hpp"
 #include "coord/base/freed.hpp"
 #include "coord/base/result.hpp"
 #include "coord/base/tls_context.hpp"
@@ -14,12 +17,16 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/stream.hpp>
+#include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
+#include <string>
 #include <utility>
+#include <vector>
 
 namespace agent::authority {
 namespace {
@@ -29,6 +36,7 @@ namespace ssl = asio::ssl;
 using asio::ip::tcp;
 
 constexpr std::chrono::seconds patience{10};
+constexpr std::chrono::seconds connect_patience{4};  // enough for a third SYN
 
 // Returns the authority with this key from the certificates that the server sent; null if none has
 // it.
@@ -84,17 +92,22 @@ struct Exchange {
         return context;
     }
 
+    [[nodiscard]] bool checks_certificate() const {
+        return proofs.secret.empty() || !authority.empty();
+    }
+
     const std::string server;
     std::string authority;
     ssl::context context;
     tcp::socket socket;
     ssl::stream<tcp::socket&> stream;
-    std::string shared_secret;
+    Proofs proofs;
+    bool is_connecting = true;
     bool is_late = false;  // the caller has gone, perhaps while the name was looked up
 };
 
 coord::Task<JoinAnswer> converse(std::shared_ptr<Exchange> with, JoinRequest request) {
-    const auto& secret = with->shared_secret;
+    const auto& secret = with->proofs.secret;
     const auto* const shown = ::SSL_get0_peer_certificate(with->stream.native_handle());
     const auto key = shown != nullptr ? coord::fingerprint(::X509_get0_pubkey(shown)) : "";
     if (!secret.empty()) request.proof = prove_request(secret, key, request);
@@ -107,25 +120,41 @@ coord::Task<JoinAnswer> converse(std::shared_ptr<Exchange> with, JoinRequest req
     if (!read.value)
         co_return refuse_host("the answer of " + with->server + " is malformed: " + read.error);
     auto& answer = *read.value;
-    if (secret.empty()) co_return std::move(answer);
+    if (with->checks_certificate()) co_return std::move(answer);
+    const auto& signer = with->proofs.signer;
+    const bool is_proven =
+        !key.empty() && (signer.empty() ? is_same_proof(answer.proof, prove_server(secret, key))
+                                        : is_signed_by(signer, key, answer.proof));
+    if (!is_proven) answer.founder_id.clear();
     constexpr std::size_t quoted_max = 1000;
     if (!answer.refusal.empty())
         answer.refusal =
             with->server + " says: " + coord::printable(answer.refusal.substr(0, quoted_max));
-    else if (key.empty() || !is_same_proof(answer.proof, prove_server(secret, key)))
+    else if (!is_proven)
         answer = refuse_host(with->server + " does not know the cluster's secret");
     co_return std::move(answer);
 }
 
 coord::Task<JoinAnswer> exchange(std::shared_ptr<Exchange> with, JoinRequest request) {
     const auto place = net::parse_host_port(with->server).value_or(net::HostPort());
-    const auto connected = co_await net::connect(with->socket, place);
+    // An address of a name may be that of a dead server, and the next one should get its turn.
+    asio::steady_timer limit(with->socket.get_executor(), connect_patience);
+    if (net::is_ip_address(place.host)) {
+        limit.async_wait([with](const auto& cancelled) {
+            coord::Error ignored;
+            if (!cancelled && with->is_connecting) with->socket.close(ignored);
+        });
+    }
+    auto connected = co_await net::connect(with->socket, place);
+    with->is_connecting = false;
+    if (limit.cancel() == 0 && net::is_ip_address(place.host) && connected.failed())
+        connected = coord::failure("no answer");
     if (connected.failed() || with->is_late) {
         co_return defer_host("cannot reach the cluster at " + with->server + ": " +
                              connected.why() + "; check that TCP port " +
                              std::to_string(place.port) + " is open between the hosts");
     }
-    if (!with->shared_secret.empty()) with->stream.set_verify_mode(ssl::verify_none);
+    if (!with->checks_certificate()) with->stream.set_verify_mode(ssl::verify_none);
     const auto [unsafe] =
         co_await with->stream.async_handshake(ssl::stream_base::client, coord::use_tuple);
     if (unsafe) {
@@ -135,7 +164,7 @@ coord::Task<JoinAnswer> exchange(std::shared_ptr<Exchange> with, JoinRequest req
                                   "). A token no longer works once the cluster or its certificate "
                                   "authority has been replaced");
         // Otherwise the connection has broken.
-        answer.waits = !with->shared_secret.empty() ||
+        answer.waits = !with->checks_certificate() ||
                        ::SSL_get_verify_result(with->stream.native_handle()) == X509_V_OK;
         answer.is_foreign = !answer.waits;
         co_return answer;
@@ -149,9 +178,9 @@ coord::Task<JoinAnswer> request_certificate(asio::io_context& io,
                                             std::string server,
                                             std::string authority,
                                             JoinRequest request,
-                                            std::string shared_secret) {
+                                            Proofs proofs) {
     const auto with = std::make_shared<Exchange>(io, std::move(server), std::move(authority));
-    with->shared_secret = std::move(shared_secret);
+    with->proofs = std::move(proofs);
     auto answer =
         co_await net::within(io, patience, "certificate", exchange(with, std::move(request)));
     if (answer) co_return std::move(*answer);
@@ -159,6 +188,22 @@ coord::Task<JoinAnswer> request_certificate(asio::io_context& io,
     with->is_late = true;
     with->socket.close(ignored);
     co_return defer_host("no answer from the cluster at " + with->server + " within 10 seconds");
+}
+
+coord::Task<std::vector<std::string>> find_join_ports(asio::io_context& io,
+                                                      std::vector<std::string> hosts) {
+    constexpr std::size_t servers_max = 64;
+    std::vector<std::string> servers;
+    for (const auto& host : hosts) {
+        const auto found = co_await net::resolve_host(io, host);
+        const bool has_several = found.value && found.value->size() > 1;
+        for (const auto& one : has_several ? *found.value : std::vector{host}) {
+            auto server = net::format(net::HostPort{one, client_tls_port});
+            if (servers.size() < servers_max && std::ranges::count(servers, server) == 0)
+                servers.push_back(std::move(server));
+        }
+    }
+    co_return servers;
 }
 
 }  // namespace agent::authority

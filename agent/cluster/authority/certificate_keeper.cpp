@@ -158,7 +158,7 @@ coord::Task<void> CertificateKeeper::work() {
     const bool is_changing = credentials_.authority.former.has_value();
     if (is_changing) co_await around_->end_change();
     const bool is_connected = around_->client.state() == coord::SessionState::connected;
-    if (is_connected && around_->forget_sidecars) co_await around_->forget_sidecars();
+    if (is_connected && around_->look_after_list) co_await around_->look_after_list();
     const bool was_lost = std::exchange(is_lost_, !is_connected);
     // If all hosts asked after a short interruption, the servers would renew all certificates.
     if (is_lost_ && !was_lost)
@@ -202,13 +202,26 @@ coord::Task<void> CertificateKeeper::renew() {
 }
 
 coord::Task<JoinAnswer> CertificateKeeper::ask_servers() {
-    auto servers = rank_servers(node_, fleet_of(credentials_));
-    if (!credentials_.authority.key.empty()) std::erase(servers, credentials_.address);
+    ++rounds_;
+    std::vector<std::string> servers;
+    const auto add = [&](const std::string& server) {
+        const auto own = net::format(net::HostPort{credentials_.address, client_tls_port});
+        const bool is_own = server == own && !credentials_.authority.key.empty();
+        if (!is_own && std::ranges::count(servers, server) == 0) servers.push_back(server);
+    };
+    for (const auto& host : rank_servers(node_, fleet_of(credentials_)))
+        add(net::format(net::HostPort{host, client_tls_port}));
+    const auto known = servers.size();
     auto best = refuse_host("this host knows no server of the cluster");
     std::size_t foreign = 0;
-    for (const auto& host : servers) {
-        auto server = net::format(net::HostPort{host, client_tls_port});
-        auto answer = co_await ask(std::move(server));
+    for (std::size_t i = 0; i <= servers.size(); ++i) {
+        if (i == known && !best.is_unlisted) {
+            const auto listed = co_await find_join_ports(io_, around_->listed_servers);
+            std::ranges::for_each(listed, add);
+        }
+        if (i == servers.size()) break;
+        auto answer = co_await ask(servers[i]);
+        if (around_->on_answer && is_still_lost()) around_->on_answer(answer);
         if (answer.refusal.empty()) {
             revoked_.clear();
             co_return answer;
@@ -231,16 +244,19 @@ coord::Task<JoinAnswer> CertificateKeeper::ask_servers() {
 
 coord::Task<JoinAnswer> CertificateKeeper::ask(std::string server) {
     JoinRequest request{{}, node_, make_request(credentials_.key)};
+    Proofs proofs;
     if (!around_->token_file.empty()) {
-        const auto token = parse_token(read_credential(around_->token_file).value.value_or(""));
-        request.secret = token ? token->secret : "";
-        request.is_sidecar = true;
+        const auto tokens = read_tokens(around_->token_file).value;
+        const auto token = tokens ? tokens->at(rounds_ % tokens->size()) : JoinToken();
+        (token.terms.empty() ? request.secret : proofs.secret) = token.secret;
+        request.terms = token.terms;
+        request.is_sidecar = request.is_from_file = true;
     }
     if (!credentials_.authority.key.empty()) request.secret = no_invitation;  // It signs its own.
     const auto saved = key_of(credentials_.authority.certificate);
     request.saved_authority = saved;
     const auto trusted = unsaved_.empty() ? saved : unsaved_;
-    auto answer = co_await request_certificate(io_, server, trusted, std::move(request));
+    auto answer = co_await request_certificate(io_, server, trusted, std::move(request), proofs);
     if (!answer.refusal.empty()) co_return answer;
     const auto key = key_of(answer.authority);
     if (key.empty() || !is_key_of(answer.certificate, credentials_.key))

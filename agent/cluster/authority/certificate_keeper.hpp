@@ -41,10 +41,15 @@ public:
         coord::Client& client;
         std::function<std::uint64_t()> member;  // this server's id in the core
         std::function<void(std::string why)> restart;
-        std::function<coord::Task<void>()> end_change;  // see Admissions
-        std::function<coord::Task<void>()> forget_sidecars = {};
-        // Of a sidecar: with this token it gets back in if the cluster has forgotten it.
+        std::function<coord::Task<void>()> end_change;            // see Admissions
+        std::function<coord::Task<void>()> look_after_list = {};  // of the admitted hosts
+        // Of a sidecar or a disposable host: with this token it gets back in if the cluster has
+        // forgotten it.
         std::filesystem::path token_file = {};
+        // cluster.servers. All servers that this host knows may have been replaced.
+        std::vector<std::string> listed_servers = {};
+        // Gets the answer of a server while this host has no session.
+        std::function<void(const JoinAnswer&)> on_answer = {};
     };
 
     // `credentials` are those of `directory`, and must outlive this object. `published`: the IP
@@ -106,6 +111,7 @@ private:
     // Between checks while the cluster changes its authority.
     coord::Backoff backoff_{std::chrono::seconds(5), std::chrono::seconds(600)};
     bool is_taking_over_ = false;
+    std::size_t rounds_ = 0;  // of asking the servers; each shows another token of the file
     coord::Fault expiring_{"agent.authority", "authority_ending", coord::Severity::soon};
     coord::Fault unrenewed_{"agent.authority", "certificate_not_renewed", coord::Severity::soon};
     coord::Fault revoked_{"agent.authority", host_is_revoked, coord::Severity::problem};

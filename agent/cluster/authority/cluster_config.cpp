@@ -34,7 +34,7 @@ bool is_unreachable(const config::Config& config) { return config.address == "12
 
 // An agent takes the address from which it reaches the servers. A server's address is how the
 // others find the cluster, and another network may just have come up first. So an operator must
-// decide.
+// decide, unless the servers come and go by themselves.
 void find_new_address(const host::Network& network,
                       const config::Config& config,
                       Credentials& credentials) {
@@ -43,7 +43,7 @@ void find_new_address(const host::Network& network,
     std::string found;
     if (!configured.empty() && is_of_this_host(network, configured)) {
         found = configured;
-    } else if (credentials.role == HostRole::server) {
+    } else if (credentials.role == HostRole::server && config.cluster.voters == 0) {
         throw std::runtime_error("this host has lost the address " + credentials.address +
                                  ", which its server of the core uses: if the address has changed "
                                  "for good, set the new one in roster.toml, as in address = "
@@ -51,7 +51,9 @@ void find_new_address(const host::Network& network,
     } else if (!servers.empty() && !net::is_ip_address(servers.front())) {
         found = choose_address(AddressHints{.is_open = true}, "127.0.0.1", read_routes(network));
     } else if (!servers.empty()) {
-        found = network.find_source_address(servers.front());
+        const auto other = std::ranges::find_if(
+            servers, [&](const auto& server) { return server != credentials.address; });
+        found = network.find_source_address(other == servers.end() ? servers.front() : *other);
     }
     if (found.empty() || found == "127.0.0.1") return;
     coord::logger("agent.authority")
@@ -141,6 +143,7 @@ void settle_core(const fs::path& data_dir, Credentials& credentials) {
     const auto fresh = data_dir / "coord.new";
     const auto old = data_dir / "coord.replaced";
     if (fs::exists(fresh)) {
+        if (credentials.was_agent) fs::remove_all(core);  // An agent has never used it.
         if (fs::exists(core)) {
             fs::remove_all(old);
             fs::rename(core, old);
@@ -148,7 +151,8 @@ void settle_core(const fs::path& data_dir, Credentials& credentials) {
         fs::rename(fresh, core);
     }
     // Hosts cloned from one image have the same node id until they join.
-    for (const auto* file : {"session", "catalog", "node-id", "clone"}) fs::remove(data_dir / file);
+    for (const auto* file : {"session", "catalog", "node-id", "clone", "founding"})
+        if (!credentials.was_agent) fs::remove(data_dir / file);
     credentials.begins_anew = false;
     save_place(directory_in(data_dir), credentials);
 }

@@ -21,8 +21,20 @@ struct ClusterAnswer {
     bool is_unknown = false;   // refused, because there is no such invitation or host
     bool restarts = false;     // the agent restarts now. For an invitation: ask again afterwards
     std::string token = {};    // the invitation
-    std::vector<Invitation> invitations = {};
-    bool waits = false;  // refused, because no server could judge the request
+    std::vector<Invitation> invitations = {};  // those listed, or those that a change has ended
+    bool waits = false;                        // refused, because no server could judge the request
+    bool distrusts_secret = false;  // the change has suspended what cluster.secret_file admits
+};
+
+// How far the replacement of a server has come.
+struct ServerSwap {
+    enum class Step : std::uint8_t { awaits_server, catches_up, swaps, done };
+
+    std::string refusal = {};
+    bool is_unknown = false;
+    bool waits = false;  // refused, but only for the moment
+    Step step = Step::awaits_server;
+    std::uint64_t member = 0;  // the old server's id in the core
 };
 
 struct ClusterState {
@@ -50,6 +62,8 @@ struct ClusterDoor {
     // `discard`: even if that loses keys, DNS names or members.
     std::function<coord::Task<ClusterAnswer>(std::string token, bool discard)> join;
     std::function<coord::Task<ClusterAnswer>(std::string node)> revoke;
+    // Takes the next step. Call it until the swap is done.
+    std::function<coord::Task<ServerSwap>(std::string old, std::string successor)> replace_server;
     std::function<coord::Task<AuthorityChange>()> change;  // known to servers only
     std::function<ClusterState()> state;
 };

@@ -56,6 +56,8 @@ std::string encode_place(const Credentials& credentials) {
                                         {"address", credentials.address},
                                         {"servers", std::move(servers)},
                                         {"standbys", standbys},
+                                        {"disposable", credentials.is_disposable},
+                                        {"wasAgent", credentials.was_agent},
                                         {"beginsAnew", credentials.begins_anew}}) +
            "\n";
 }
@@ -69,6 +71,8 @@ std::string decode_place(const std::string& text, Credentials& credentials) {
     credentials.role = in.text("role") == "server" ? HostRole::server : HostRole::agent;
     credentials.address = in.text("address");
     credentials.begins_anew = in.flag("beginsAnew");
+    credentials.is_disposable = in.flag("disposable");
+    credentials.was_agent = in.flag("wasAgent");
     for (const auto& server : in.list("servers")) {
         if (!server.is_string()) return "a server is not a string";
         credentials.servers.emplace_back(server.get_string());

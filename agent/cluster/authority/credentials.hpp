@@ -35,6 +35,8 @@ struct Credentials {
     // This host has just joined: its core's earlier data has not been moved aside yet.
     bool begins_anew = false;
     std::vector<std::string> standbys = {};  // those of `servers` that have no vote
+    bool is_disposable = false;              // by its token
+    bool was_agent = false;  // This server has kept the session and the catalog that it had as one.
 
     [[nodiscard]] std::string authority_name() const;
 };

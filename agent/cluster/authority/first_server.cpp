@@ -47,7 +47,7 @@ FirstServer::FirstServer(asio::io_context& io, config::ClusterConfig cluster, st
 
 std::string FirstServer::listen(const host::Network& network, std::uint16_t port) {
     if (acceptor_.is_open()) return {};
-    const auto& own = cluster_.servers.front();
+    const auto own = cluster_.voters == 0 ? cluster_.servers.front() : std::string();
     const asio::ip::tcp::endpoint place(asio::ip::make_address(listen_address(network, own)), port);
     coord::Error failed;
     acceptor_.open(place.protocol(), failed);
@@ -120,7 +120,18 @@ coord::Task<void> FirstServer::serve(std::shared_ptr<Stream> stream) {
 }
 
 coord::Task<JoinAnswer> FirstServer::judge(JoinRequest request, std::string from) {
-    auto why = co_await refuse_stranger(io_, cluster_, key_, request, from);
+    if (!request.terms.empty()) co_return defer_host("it has not joined the cluster itself");
+    auto why = refuse_stranger(cluster_, key_, request);
+    if (why.empty()) why = co_await refuse_place(io_, cluster_, request.address, from);
+    if (cluster_.voters > 0) {
+        auto answer = defer_host(why.empty() ? "it has not joined the cluster itself" : why);
+        const auto secret = read_secret(cluster_.secret_file).value;
+        if (!why.empty() || !secret) co_return answer;
+        answer.proof = prove_server(*secret, key_);
+        answer.founder_id = self_.id;
+        answer.pledge = self_.pledge;
+        co_return answer;
+    }
     const bool is_proven = why.empty();
     if (is_proven && request.servers != cluster_.servers)
         why = fmt::format("cluster.servers differs: {} has {}, but {} has {}",

@@ -1,6 +1,7 @@
 #pragma once
 // Lets the first of cluster.servers know when it may found the cluster. Until then, it answers the
-// others' requests to join in place of a core.
+// others' requests to join in place of a core. With cluster.voters, every empty server does so, and
+// shows its pledge.
 //
 // Fed by:  the other servers, on the port on which they would join.
 // Read by: AutoJoin.
@@ -11,6 +12,7 @@
 
 #include "agent/base/config/settings/cluster.hpp"
 #include "agent/base/host/network.hpp"
+#include "agent/cluster/authority/founders.hpp"
 #include "agent/cluster/authority/join_messages.hpp"
 #include "coord/base/async.hpp"
 
@@ -25,6 +27,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace agent::authority {
 
@@ -35,6 +38,7 @@ public:
     // Returns why it cannot; empty: it listens.
     [[nodiscard]] std::string listen(const host::Network& network, std::uint16_t port);
     void stop();
+    void show(EmptyServer self) { self_ = std::move(self); }
 
     // Names the servers that have not asked, or were refused; empty: the cluster can be founded.
     [[nodiscard]] std::string waits_for() const;
@@ -56,6 +60,7 @@ private:
     std::string key_;  // of the certificate that it shows
     boost::asio::ssl::context tls_{boost::asio::ssl::context::tls_server};
     boost::asio::ip::tcp::acceptor acceptor_;
+    EmptyServer self_;
     std::size_t connections_ = 0;
     std::map<std::string, Heard> heard_;  // by the entry in cluster.servers
 };

@@ -43,7 +43,7 @@ Founding::Founding(const ThisHost& host, std::string peers)
     : host_(host), peers_(std::move(peers)) {}
 
 ClusterAnswer Founding::found(const std::string& address) const {
-    const auto own = address.empty() ? host_.network.find_source_address({}) : address;
+    const auto own = address.empty() ? find_default_address(host_.network) : address;
     if (own.empty())
         return refuse("this host has no default route: set its address with --address");
     if (auto why = find_port_fault(host_.network, own); !why.empty()) return refuse(std::move(why));

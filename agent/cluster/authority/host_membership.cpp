@@ -4,6 +4,9 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/cluster/authority/auto_join.hpp"
 #include "agent/cluster/authority/cluster_config.hpp"
+#include "agent/cluster/authority/disposable_hosts.hpp"
+#include "agent/cluster/authority/former_core.hpp"
+#include "agent/cluster/authority/host_token_store.hpp"
 #include "agent/cluster/authority/invitation_store.hpp"
 #include "agent/cluster/authority/own_address.hpp"
 #include "agent/cluster/authority/replacement.hpp"
@@ -49,9 +52,10 @@ HostMembership::HostMembership(asio::io_context& io,
     const auto hindrance = cluster_.joins_at_start() ? find_hindrance() : std::string();
     if (!hindrance.empty())
         throw std::runtime_error("[cluster] lets this host join, but " + hindrance);
-    const bool has_core = keeps_core(data_dir_);
     find_credentials();
-    is_waiting_ = seeks_cluster() && !has_core;
+    is_waiting_ = seeks_cluster() &&
+                  !(cluster_.joins_at_start() ? keeps_core(data_dir_)
+                                              : std::filesystem::exists(data_dir_ / "coord"));
     if (is_known_by_address()) {
         finds_address_ = finds_address_ && peers_.empty();
     } else if (finds_address_) {
@@ -92,7 +96,7 @@ void HostMembership::take_name() {
 
 // Also without a secret or a token: a misspelt variable must not make each host a cluster.
 bool HostMembership::seeks_cluster() const {
-    const bool has_others = cluster_.sidecar || cluster_.servers.size() > 1;
+    const bool has_others = cluster_.sidecar || cluster_.servers.size() > 1 || cluster_.voters > 1;
     return !credentials_ && (cluster_.joins_at_start() ||
                              (has_others && peers_.empty() && find_hindrance().empty()));
 }
@@ -165,7 +169,7 @@ void HostMembership::start(Surroundings surroundings) {
         is_starting_again_ = true;
         restart(std::move(why));
     };
-    retire_ = std::move(surroundings.retire);
+    core_ = {std::move(surroundings.order), std::move(surroundings.retire)};
     list_servers_ = std::move(surroundings.list_servers);
     here_.emplace(ThisHost{io_,
                            network_,
@@ -181,7 +185,9 @@ void HostMembership::start(Surroundings surroundings) {
                            !is_waiting_});
     founding_.emplace(*here_, peers_);
     joining_.emplace(*here_, credentials_);
-    if (seeks_cluster()) auto_join_.emplace(*here_, *joining_).start();
+    const bool may_serve =
+        credentials_ && credentials_->role == HostRole::agent && !cluster_.secret_file.empty();
+    if (seeks_cluster() || may_serve) auto_join_.emplace(*here_, *joining_, may_serve).start();
     if (!credentials_) return;
     auto& client = here_->client;
     if (!credentials_->authority.key.empty())
@@ -199,10 +205,25 @@ void HostMembership::start(Surroundings surroundings) {
                     [this]() -> coord::Task<void> {
                         if (admissions_) co_await end_replacement(admissions_->tree());
                     },
-                    [this]() -> coord::Task<void> {
-                        if (admissions_) co_await admissions_->forget_sidecars();
-                    },
-                    cluster_.sidecar&& mover_ ? cluster_.token_file : std::filesystem::path()});
+                    [this] { return look_after_list(); },
+                    mover_ && (cluster_.sidecar || is_disposable()) ? cluster_.token_file : "",
+                    cluster_.servers,
+                    [this](const JoinAnswer& answer) { take_answer(answer); }});
+}
+
+coord::Task<void> HostMembership::look_after_list() {
+    if (!admissions_) co_return;
+    co_await delist_forgotten(admissions_->tree());
+    if (core_.order) co_await clear_away_servers(admissions_->tree(), core_);
+    co_await admissions_->token_watch().look_at_tokens(admissions_->tree());
+}
+
+// This host has no session. The servers may all be new, or may have replaced this one.
+void HostMembership::take_answer(const JoinAnswer& answer) {
+    if (answer.refusal.empty()) return take_servers(answer.servers, answer.standbys);
+    const bool is_trying = auto_join_.has_value();
+    if (answer.may_return && cluster_.voters > 0 && !cluster_.secret_file.empty() && !is_trying)
+        auto_join_.emplace(*here_, *joining_, true).start();
 }
 
 // An agent with --dev would forget everything if it restarted.
@@ -283,11 +304,17 @@ coord::Task<void> HostMembership::follow_servers() {
     // The list is empty if the core has a single server.
     if (found->data.find("server.") == std::string::npos && credentials_->role == HostRole::server)
         servers = {credentials_->address};
-    const auto standbys = parse_servers(found->data, "observer");
+    take_servers(std::move(servers), parse_servers(found->data, "observer"));
+    if (admissions_ && core_.order)
+        coord::spawn(io_, "replaced servers", clear_away_servers(admissions_->tree(), core_));
+}
+
+void HostMembership::take_servers(std::vector<std::string> servers,
+                                  std::vector<std::string> standbys) {
     const bool is_known = servers == credentials_->servers && standbys == credentials_->standbys;
-    if (servers.empty() || is_known) co_return;
-    credentials_->servers = servers;
-    credentials_->standbys = standbys;
+    if (servers.empty() || is_known) return;
+    credentials_->servers = std::move(servers);
+    credentials_->standbys = std::move(standbys);
     is_saved([&] { save_place(directory_, *credentials_); });
     publish_state();
     if (mover_) mover_->update();
@@ -313,6 +340,7 @@ ClusterDoor HostMembership::door() {
         .revoke_invitation = [this](std::string id) { return revoke_invitation(std::move(id)); },
         .join = [this](std::string token, bool discard) { return join(std::move(token), discard); },
         .revoke = [this](std::string node) { return answer_first(revoke(std::move(node))); },
+        .replace_server = std::bind_front(&HostMembership::replace_server, this),
         .change = [this] { return find_change(); },
         .state =
             [this] {
@@ -337,7 +365,8 @@ std::string HostMembership::find_hindrance_to_invite(HostRole role) const {
     if (is_waiting_ && (cluster_.joins_at_start() || cluster_.sidecar)) return waits_for();
     if (role == HostRole::server && !peers_.empty())
         return "the servers of this cluster are in roster.toml: 'roster servers add' adds one";
-    if (role == HostRole::server && !cluster_.secret_file.empty() && cluster_.servers.size() == 1) {
+    if (role == HostRole::server && !cluster_.secret_file.empty() && cluster_.servers.size() == 1 &&
+        cluster_.voters == 0) {
         return "add the new server to cluster.servers: as the only one there, this server would "
                "start a second cluster if it lost its data";
     }
@@ -369,7 +398,7 @@ ClusterAnswer HostMembership::check_for_link() const {
 ClusterAnswer HostMembership::found_for_link(const std::string& address) const {
     if (is_starting_again_) return {.restarts = true};
     const bool is_own = net::is_ip_address(address) && is_of_this_host(network_, address);
-    if (!is_own && network_.find_source_address({}).empty())
+    if (!is_own && find_default_address(network_).empty())
         return refuse("this host has no default route: name its address with 'roster invite "
                       "--address IP' first");
     try {
@@ -440,7 +469,17 @@ coord::Task<ClusterAnswer> HostMembership::list_invitations() {
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
     auto open = co_await read_invitations(admissions_->tree());
     if (const auto* refusal = std::get_if<Refusal>(&open)) co_return refuse(refusal->why);
-    co_return ClusterAnswer{.invitations = std::get<std::vector<Invitation>>(std::move(open))};
+    auto all = std::get<std::vector<Invitation>>(std::move(open));
+    const auto tokens = co_await list_host_tokens(admissions_->tree());
+    all.insert(all.end(), tokens.begin(), tokens.end());
+    co_return ClusterAnswer{.invitations = std::move(all)};
+}
+
+coord::Task<std::vector<Invitation>> HostMembership::list_usable_invitations() {
+    auto all = co_await list_invitations();
+    std::erase_if(all.invitations,
+                  [](const auto& one) { return one.hosts > 0 && one.used >= one.hosts; });
+    co_return all.invitations;
 }
 
 coord::Task<ClusterAnswer> HostMembership::revoke_invitation(std::string id) {
@@ -448,7 +487,10 @@ coord::Task<ClusterAnswer> HostMembership::revoke_invitation(std::string id) {
         co_return ClusterAnswer{.refusal = "this host has not created any invitation",
                                 .is_unknown = true};
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
-    const auto done = co_await remove_invitation(admissions_->tree(), std::move(id));
+    const bool is_host_token = std::ranges::count(cluster_.tokens, id) > 0;
+    auto ending = is_host_token ? revoke_host_token(admissions_->tree(), id)
+                                : remove_invitation(admissions_->tree(), id);
+    const auto done = co_await std::move(ending);
     const auto* const refusal = std::get_if<Refusal>(&done);
     if (refusal == nullptr) co_return ClusterAnswer();
     co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
@@ -476,30 +518,47 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
     static_cast<void>(co_await here_->client.sync(members_path));
     co_await follow_servers();
     auto core = co_await list_servers_();
+    auto ended = co_await list_usable_invitations();
     auto turn = co_await replacing_.lock();
     const auto done = co_await revoke_host(admissions_->tree(), node, std::move(core), replace);
     turn.reset();
     if (const auto* refusal = std::get_if<Refusal>(&done))
         co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
-    co_await retire_(std::move(node));
+    co_await core_.retire(std::move(node));
     if (std::get<HostRole>(done) == HostRole::agent) {
         co_await end_replacement(admissions_->tree());  // It may have been the last one to follow.
         co_return ClusterAnswer();
     }
     co_await keeper_->follow();
-    co_return ClusterAnswer{.restarts = true};
+    co_return ClusterAnswer{.restarts = true,
+                            .invitations = std::move(ended),
+                            .distrusts_secret = cluster_.voters > 0 || !cluster_.tokens.empty()};
 }
 
 coord::Task<ClusterAnswer> HostMembership::replace() {
     if (auto why = find_hindrance(); !why.empty()) co_return refuse(std::move(why));
     if (!admissions_) co_return refuse("only a server that has invited hosts can do this");
+    auto ended = co_await list_usable_invitations();
+    std::erase_if(ended, [](const auto& one) { return one.hosts == 0; });  // Host tokens go on.
     const auto turn = co_await replacing_.lock();
     const auto done = co_await replace_in_tree(admissions_->tree(), [this](auto servers) {
         return keeper_->replace_authority(std::move(servers));
     });
     if (const auto* refusal = std::get_if<Refusal>(&done)) co_return refuse(refusal->why);
     co_await keeper_->follow();
-    co_return ClusterAnswer{.restarts = true};
+    co_return ClusterAnswer{.restarts = true, .invitations = std::move(ended)};
+}
+
+coord::Task<ServerSwap> HostMembership::replace_server(std::string old, std::string successor) {
+    if (!credentials_ || !peers_.empty())
+        co_return ServerSwap{"this is available only if the servers have joined by invitations or "
+                             "a secret: use 'roster servers add' and 'remove'"};
+    if (credentials_->role == HostRole::agent)
+        co_return ServerSwap{fmt::format("only servers can do this: run it on one of {}",
+                                         fmt::join(credentials_->servers, ", "))};
+    if (!admissions_) co_return ServerSwap{.refusal = not_ready, .waits = true};
+    co_return co_await swap_server(
+        admissions_->tree(), core_, std::move(old), std::move(successor));
 }
 
 coord::Task<AuthorityChange> HostMembership::find_change() {

@@ -23,6 +23,7 @@
 #include "agent/cluster/authority/credentials.hpp"
 #include "agent/cluster/authority/founding.hpp"
 #include "agent/cluster/authority/joining.hpp"
+#include "agent/cluster/authority/replaced_servers.hpp"
 #include "agent/cluster/authority/server_mover.hpp"
 #include "agent/cluster/authority/this_host.hpp"
 #include "coord/base/fault.hpp"
@@ -38,6 +39,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace agent::authority {
 
@@ -53,6 +55,7 @@ public:
         // Removes the instances of a revoked host from all answers.
         std::function<coord::Task<void>(std::string node)> retire;
         std::function<coord::Task<coord::MembershipAnswer>()> list_servers;  // on a server only
+        decltype(ServerOrders::order) order = {};                            // the same
     };
 
     struct Options {
@@ -73,6 +76,9 @@ public:
     // Whether this host has no core until it has joined the cluster of its configuration.
     [[nodiscard]] bool is_waiting() const { return is_waiting_; }
     [[nodiscard]] std::string waits_for() const;
+    [[nodiscard]] bool is_disposable() const { return credentials_ && credentials_->is_disposable; }
+    // Whether this server has the session and the catalog that it had as an agent.
+    [[nodiscard]] bool was_agent() const { return credentials_ && credentials_->was_agent; }
     // Sets who may connect to a server of such a cluster, and as what.
     void complete(coord::ServerOptions& options);
     void start(Surroundings surroundings);
@@ -94,8 +100,8 @@ private:
     void find_credentials();
     void take_name();
     void take_credentials(config::Config& config);
-    // Whether the cluster knows this host by an IP address, and not by a name.
     [[nodiscard]] bool seeks_cluster() const;
+    // Whether the cluster knows this host by an IP address, and not by a name.
     [[nodiscard]] bool is_known_by_address() const;
     void move(const std::string& address);
     [[nodiscard]] std::string find_hindrance() const;
@@ -108,10 +114,15 @@ private:
     coord::Task<ClusterAnswer> join(std::string token, bool discard);
     coord::Task<ClusterAnswer> revoke(std::string node);
     coord::Task<ClusterAnswer> answer_first(coord::Task<ClusterAnswer> change);
+    coord::Task<ServerSwap> replace_server(std::string old, std::string successor);
     coord::Task<AuthorityChange> find_change();
+    coord::Task<std::vector<Invitation>> list_usable_invitations();
 
     void learn_authority(const std::string& secret);
     coord::Task<void> follow_servers();
+    void take_servers(std::vector<std::string> servers, std::vector<std::string> standbys);
+    void take_answer(const JoinAnswer& answer);
+    coord::Task<void> look_after_list();
     coord::Task<void> list_server();
     void publish_state();
 
@@ -129,7 +140,7 @@ private:
     AddressHints hints_;  // unless it is known by its address
     bool finds_address_;  // the published address may change
     std::optional<Credentials> credentials_;
-    decltype(Surroundings::retire) retire_;
+    ServerOrders core_;
     decltype(Surroundings::list_servers) list_servers_;
     std::optional<ThisHost> here_;  // once the agent runs, as are the next two
     std::optional<Founding> founding_;

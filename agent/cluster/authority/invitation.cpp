@@ -13,6 +13,8 @@ std::string find_fault(const InvitationTerms& terms) {
     if (terms.role == HostRole::server && terms.hosts > 1)
         return "a server gets the key that signs all certificates, so each needs an invitation of "
                "its own";
+    if (terms.role == HostRole::server && terms.is_disposable)
+        return "a server cannot be disposable: cluster.voters replaces dead servers";
     return {};
 }
 
@@ -23,6 +25,8 @@ std::string encode(const Invitation& invitation) {
                             {"key", invitation.key},
                             {"hosts", invitation.hosts},
                             {"used", invitation.used},
+                            {"disposable", invitation.is_disposable},
+                            {"inFiles", invitation.is_in_files},
                             {"by", valid_utf8(invitation.by, name_bytes_max)}});
 }
 
@@ -37,7 +41,10 @@ Invitation decode_invitation(std::string_view text) {
             in.number("hosts", 1),
             in.number("used", key.empty() ? 0 : 1),
             key,
-            in.text("by")};
+            in.text("by"),
+            {},
+            in.flag("disposable"),
+            in.flag("inFiles")};
 }
 
 std::string invitation_id(std::string_view hash) {

@@ -24,18 +24,22 @@ struct InvitationTerms {
     std::int64_t hosts = 1;
     std::chrono::milliseconds lasts = invitation_lasts;
     std::string by = {};
+    bool is_disposable = false;  // its hosts are
 };
 // Returns why there can be no such invitation; empty if there can.
 std::string find_fault(const InvitationTerms& terms);
 
 struct Invitation {
     HostRole role = HostRole::agent;
-    std::int64_t until_ms = 0;
+    std::int64_t until_ms = 0;  // These two are 0 for a host token without such a limit.
     std::int64_t hosts = 1;
     std::int64_t used = 0;
     std::string key = {};  // of the last host that it has room for, once that has used it
     std::string by = {};
     std::string id = {};  // the beginning of its znode's name; only in lists
+    bool is_disposable = false;
+    bool is_in_files = false;   // a host has read it from cluster.token_file
+    std::int64_t since_ms = 0;  // when it was made; only in lists
 
     bool operator==(const Invitation&) const = default;
 };

@@ -6,6 +6,7 @@
 #include "coord/base/log.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -19,13 +20,15 @@ namespace agent::authority {
 namespace {
 
 constexpr std::size_t invitations_max = 1000;  // open ones
+// An expired token may still be in an image. Its hosts are then not taken for strangers.
+constexpr std::chrono::days expired_kept_for{90};
 
 // Release 0.3.0 cannot read a token with several servers, nor use a server that has a name.
 std::vector<std::string> inviting_servers(const Credentials& own,
                                           const config::ClusterConfig& cluster) {
     constexpr std::size_t servers_max = 5;
     std::vector<std::string> servers{own.address};
-    if (net::is_ip_address(own.address)) return servers;
+    if (net::is_ip_address(own.address) && cluster.voters == 0) return servers;
     for (const auto* list : {&cluster.servers, &own.servers}) {
         for (const auto& server : *list)
             if (servers.size() < servers_max && std::ranges::find(servers, server) == servers.end())
@@ -39,7 +42,7 @@ std::vector<std::string> inviting_servers(const Credentials& own,
 coord::Task<std::variant<JoinToken, Refusal>> create_invitation(const AuthorityTree& tree,
                                                                 InvitationTerms terms) {
     const auto role = terms.role;
-    const auto open = co_await forget_invitations(tree, tree.clock_ms());
+    const auto open = co_await forget_invitations(tree, tree.clock_ms(), expired_kept_for);
     if (!open) co_return Refusal{no_answer};
     if (*open >= invitations_max)
         co_return Refusal{"there are 1000 open invitations: 'roster invite list' shows them"};
@@ -47,8 +50,11 @@ coord::Task<std::variant<JoinToken, Refusal>> create_invitation(const AuthorityT
                     key_of(tree.credentials.authority.certificate).substr(0, 2 * token_part_bytes),
                     make_secret(),
                     connect_string(inviting_servers(tree.credentials, tree.cluster))};
-    const Invitation invitation{
-        role, tree.clock_ms() + in_ms(terms.lasts), terms.hosts, 0, {}, terms.by};
+    const Invitation invitation{.role = role,
+                                .until_ms = tree.clock_ms() + in_ms(terms.lasts),
+                                .hosts = terms.hosts,
+                                .by = terms.by,
+                                .is_disposable = terms.is_disposable};
     std::vector<coord::Op> ops{
         create_for_servers(tree.path("invitations/" + hash_of(token.secret)), encode(invitation))};
     const auto made = co_await tree.client.multi(std::move(ops));
@@ -70,6 +76,7 @@ read_invitations(const AuthorityTree& tree) {
     for (std::size_t i = 0; i < found->size(); ++i) {
         auto invitation = found->at(i) ? decode_invitation(found->at(i)->data) : Invitation();
         invitation.id = invitation_id(all->names[i]);
+        if (found->at(i)) invitation.since_ms = found->at(i)->stat.ctime;
         if (invitation.until_ms >= tree.clock_ms()) open.push_back(std::move(invitation));
     }
     std::sort(open.begin(), open.end(), [](const auto& a, const auto& b) {
@@ -93,16 +100,20 @@ coord::Task<std::variant<std::monostate, Refusal>> remove_invitation(const Autho
 }
 
 coord::Task<std::optional<std::size_t>> forget_invitations(const AuthorityTree& tree,
-                                                           std::int64_t before_ms) {
+                                                           std::int64_t before_ms,
+                                                           std::chrono::days in_files_kept_for) {
     const auto all = co_await tree.client.get_children(tree.path("invitations"));
     if (!all) co_return std::nullopt;
     std::size_t left = 0;
     for (const auto& name : all->names) {
         const auto one = tree.path("invitations/" + name);
         const auto found = co_await tree.client.get_data(one);
-        const bool is_old = found && decode_invitation(found->data).until_ms < before_ms;
+        const auto invitation = found ? decode_invitation(found->data) : Invitation();
+        const bool is_old = found && invitation.until_ms < before_ms;
         left += is_old ? 0 : 1;
-        if (is_old) static_cast<void>(co_await tree.client.remove(one));
+        const bool is_kept = invitation.is_in_files && invitation.hosts > 1 &&
+                             invitation.until_ms + in_ms(in_files_kept_for) >= before_ms;
+        if (is_old && !is_kept) static_cast<void>(co_await tree.client.remove(one));
     }
     co_return left;
 }

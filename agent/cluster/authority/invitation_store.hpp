@@ -11,6 +11,7 @@
 #include "agent/cluster/authority/join_token.hpp"
 #include "coord/base/async.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -28,9 +29,9 @@ read_invitations(const AuthorityTree& tree);
 // Hosts that have used it stay.
 coord::Task<std::variant<std::monostate, Refusal>> remove_invitation(const AuthorityTree& tree,
                                                                      std::string id);
-// Removes invitations that end before this time. Returns how many are left.
-coord::Task<std::optional<std::size_t>> forget_invitations(const AuthorityTree& tree,
-                                                           std::int64_t before_ms);
+// Removes invitations that end before this time. Returns how many end later.
+coord::Task<std::optional<std::size_t>> forget_invitations(
+    const AuthorityTree& tree, std::int64_t before_ms, std::chrono::days in_files_kept_for = {});
 // Removes all of them, because their tokens name the former authority.
 coord::Task<void> forget_tokens(const AuthorityTree& tree);
 

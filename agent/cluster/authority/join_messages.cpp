@@ -65,6 +65,8 @@ std::string encode(const JoinRequest& request) {
         out["servers"] = json::array(request.servers.begin(), request.servers.end());
     if (request.is_sidecar) out["sidecar"] = true;
     if (!request.saved_authority.empty()) out["savedAuthority"] = request.saved_authority;
+    if (!request.terms.empty()) out["terms"] = request.terms;
+    if (request.is_from_file) out["fromFile"] = true;
     return json::serialize(out);
 }
 
@@ -72,7 +74,11 @@ std::string encode(const JoinAnswer& answer) {
     if (!answer.refusal.empty())
         return json::serialize(json::object{{"refusal", answer.refusal},
                                             {"waits", answer.waits},
-                                            {"unlisted", answer.is_unlisted}});
+                                            {"unlisted", answer.is_unlisted},
+                                            {"mayReturn", answer.may_return},
+                                            {"founder", answer.founder_id},
+                                            {"pledge", answer.pledge},
+                                            {"proof", answer.proof}});
     json::array servers;
     for (const auto& server : answer.servers) servers.emplace_back(server);
     const json::array standbys(answer.standbys.begin(), answer.standbys.end());
@@ -82,6 +88,7 @@ std::string encode(const JoinAnswer& answer) {
                                         {"address", answer.address},
                                         {"servers", std::move(servers)},
                                         {"standbys", standbys},
+                                        {"disposable", answer.is_disposable},
                                         {"proof", answer.proof}});
 }
 
@@ -100,6 +107,8 @@ Parsed<JoinRequest> decode_join_request(std::string_view text) {
         for (const auto& server : servers) request.servers.push_back(read_address(in, server));
         request.is_sidecar = in.flag("sidecar");
         request.saved_authority = in.text("savedAuthority");
+        request.terms = in.text("terms");
+        request.is_from_file = in.flag("fromFile");
     });
 }
 
@@ -108,8 +117,12 @@ Parsed<JoinAnswer> decode_join_answer(std::string_view text) {
         answer.refusal = in.text("refusal");
         answer.waits = in.flag("waits");
         answer.is_unlisted = in.flag("unlisted");
-        if (!answer.refusal.empty()) return;
+        answer.may_return = in.flag("mayReturn");
+        answer.founder_id = in.text("founder");
+        answer.pledge = in.text("pledge");
         answer.proof = in.text("proof");
+        if (!answer.refusal.empty()) return;
+        answer.is_disposable = in.flag("disposable");
         answer.role = in.text("role") == "server" ? HostRole::server : HostRole::agent;
         answer.certificate = in.text("certificate");
         answer.authority = in.text("authority");

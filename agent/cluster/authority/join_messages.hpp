@@ -29,6 +29,8 @@ struct JoinRequest {
     bool is_sidecar = false;
     // In a renewal, the key of the authority that the host has on its disk. Release 0.4.0 omits it.
     std::string saved_authority = {};
+    std::string terms = {};     // of a host token; then `proof` is of that token's secret
+    bool is_from_file = false;  // the token is that of cluster.token_file
 };
 
 struct JoinAnswer {
@@ -41,8 +43,13 @@ struct JoinAnswer {
     std::vector<std::string> servers;   // their addresses or names
     std::vector<std::string> standbys;  // those of them that have no vote
     std::string proof;                  // if the request had one
-    bool is_unlisted = false;  // refused, because the cluster no longer admits the host's key
-    bool is_foreign = false;   // refused by the host itself: the server has another authority
+    bool is_unlisted = false;    // refused, because the cluster no longer admits the host's key
+    bool is_foreign = false;     // refused by the host itself: the server has another authority
+    bool is_disposable = false;  // the host that has asked is
+    bool may_return = false;     // refused, because it is a server that was replaced while dead
+    // These two are in the refusal of a server that is empty itself: see founders.hpp.
+    std::string founder_id = {};
+    std::string pledge = {};
 };
 
 JoinAnswer refuse_host(std::string_view why);

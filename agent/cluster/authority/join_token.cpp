@@ -4,6 +4,7 @@
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/texts.hpp"
 #include "agent/base/net/endpoint.hpp"
+#include "agent/cluster/authority/host_token.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/parsed.hpp"
 
@@ -16,13 +17,15 @@
 #include <openssl/rand.h>
 #include <sstream>
 #include <system_error>
+#include <utility>
 #include <variant>
 #include <vector>
 
 namespace agent::authority {
 namespace {
 
-constexpr char version = 1;
+constexpr char of_invitation = 1;  // the versions of the format
+constexpr char of_host_token = 2;
 constexpr std::size_t checksum_bytes = 4;
 constexpr std::size_t fixed_bytes = 2 + 2 * token_part_bytes;  // version, role, authority, secret
 constexpr std::size_t text_bytes_max = 2048;
@@ -54,8 +57,10 @@ std::string_view bare_token(std::string_view text) {
 }  // namespace
 
 std::string format(const JoinToken& token) {
-    std::string bytes{version, static_cast<char>(token.role)};
-    bytes += from_hex(token.authority) + from_hex(token.secret) + token.address;
+    std::string bytes{token.terms.empty() ? of_invitation : of_host_token,
+                      static_cast<char>(token.role)};
+    bytes += from_hex(token.authority) + from_hex(token.secret);
+    bytes += (token.terms.empty() ? "" : token.terms + "@") + token.address;
     while ((bytes.size() + checksum_bytes) % 3 != 0) bytes += ' ';  // No "=" at the end.
     bytes += sha256(bytes).substr(0, checksum_bytes);
     return coord::to_base64(bytes);
@@ -65,8 +70,8 @@ std::optional<JoinToken> parse_token(std::string_view text) {
     text = bare_token(text);
     if (text.size() > text_bytes_max) return std::nullopt;
     const auto bytes = coord::from_base64(text).value_or("");
-    if (bytes.size() < fixed_bytes + checksum_bytes || bytes.front() != version)
-        return std::nullopt;
+    if (bytes.size() < fixed_bytes + checksum_bytes) return std::nullopt;
+    if (bytes.front() != of_invitation && bytes.front() != of_host_token) return std::nullopt;
     const std::string_view content(bytes.data(), bytes.size() - checksum_bytes);
     if (!bytes.ends_with(sha256(content).substr(0, checksum_bytes))) return std::nullopt;
     JoinToken token;
@@ -75,11 +80,19 @@ std::optional<JoinToken> parse_token(std::string_view text) {
     token.authority = coord::to_hex(content.substr(2, token_part_bytes));
     token.secret = coord::to_hex(content.substr(2 + token_part_bytes, token_part_bytes));
     token.address = content.substr(fixed_bytes, content.find_last_not_of(' ') + 1 - fixed_bytes);
+    if (bytes.front() == of_host_token) {
+        const auto end = token.address.find('@');
+        token.terms = token.address.substr(0, end);
+        if (end == std::string::npos || token.role != HostRole::agent || !parse_terms(token.terms))
+            return std::nullopt;
+        token.address.erase(0, end + 1);
+    }
     const auto is_server = [](const std::string& server) {
         const auto place = net::parse_host_port(server);
         return place && net::is_host(place->host) && place->port != 0;
     };
-    if (token.address.empty() || !std::ranges::all_of(servers_of(token), is_server))
+    if ((token.address.empty() && token.terms.empty()) ||
+        !std::ranges::all_of(servers_of(token), is_server))
         return std::nullopt;
     return token;
 }
@@ -99,6 +112,28 @@ coord::Parsed<std::string> read_credential(const std::filesystem::path& file) {
     if (const auto* errors = std::get_if<std::vector<config::ConfigError>>(&read))
         return {std::nullopt, config::format(errors->front())};
     return {std::string(bare_token(std::get<config::ConfigText>(read).text)), {}};
+}
+
+coord::Parsed<std::vector<JoinToken>> read_tokens(const std::filesystem::path& file) {
+    constexpr std::size_t tokens_max = 4;  // Servers allow ten failures a minute.
+    auto text = read_credential(file);
+    if (!text.value) return {std::nullopt, std::move(text.error)};
+    std::vector<JoinToken> tokens;
+    std::istringstream in(*text.value);
+    for (std::string line; std::getline(in, line);) {
+        if (bare_token(line).empty() || line.starts_with('#')) continue;
+        auto token = parse_token(line);
+        if (!token && !tokens.empty())
+            return {std::nullopt,
+                    file.string() + ": a line after the first token is not a complete token"};
+        if (!token) break;
+        tokens.insert(tokens.begin(), std::move(*token));
+        if (tokens.size() > tokens_max)
+            return {std::nullopt, file.string() + ": it has more than four tokens"};
+    }
+    if (!tokens.empty()) return {std::move(tokens), {}};
+    return {std::nullopt,
+            file.string() + ": it does not contain a complete token from 'roster invite'"};
 }
 
 std::string make_secret() {

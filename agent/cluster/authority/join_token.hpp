@@ -23,6 +23,9 @@ struct JoinToken {
     std::string authority;  // the first half of its key's SHA-256, in hexadecimal
     std::string secret;     // in hexadecimal
     std::string address;    // of a server, "10.0.0.1:2281", or of several, "s1:2281,s2:2281"
+    // Only a host token has these. Its `authority` is that of host_token.hpp, and it may lack an
+    // address.
+    std::string terms = {};
 
     bool operator==(const JoinToken&) const = default;
 };
@@ -36,6 +39,8 @@ std::vector<std::string> servers_of(const JoinToken& token);
 
 // Returns the token or the secret in a file, without the white space around it.
 coord::Parsed<std::string> read_credential(const std::filesystem::path& file);
+// Returns the tokens on the lines of a file, the last one first.
+coord::Parsed<std::vector<JoinToken>> read_tokens(const std::filesystem::path& file);
 
 // A new secret, in hexadecimal.
 std::string make_secret();

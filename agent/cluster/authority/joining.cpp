@@ -1,12 +1,12 @@
 #include "agent/cluster/authority/joining.hpp"
 
-#include "agent/base/model/imported_node.hpp"
-#include "agent/base/model/record_json.hpp"
+#include "agent/base/model/service.hpp"
 #include "agent/base/net/endpoint.hpp"
 #include "agent/base/net/within.hpp"
 #include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/certificate_client.hpp"
 #include "agent/cluster/authority/cluster_config.hpp"
+#include "agent/cluster/authority/former_core.hpp"
 #include "agent/cluster/authority/join_messages.hpp"
 #include "agent/cluster/authority/own_address.hpp"
 #include "coord/base/awaited.hpp"
@@ -29,24 +29,33 @@ namespace fs = std::filesystem;
 
 constexpr std::chrono::seconds servers_asked_for{25};  // `roster join` waits for 35 s.
 
-// Returns the same key for each attempt to join: an invitation is valid for one key.
-std::string key_to_join(const fs::path& file) {
-    std::ifstream in(file, std::ios::binary);
-    std::string key{std::istreambuf_iterator<char>(in), {}};
-    if (!key.empty()) return key;
-    key = make_private_key();
-    coord::replace_file(file, key);
-    return key;
-}
-
 }  // namespace
 
 Joining::Joining(const ThisHost& host, const std::optional<Credentials>& credentials)
     : host_(host), credentials_(credentials) {}
 
+// Returns the same key for each attempt to join: an invitation is valid for one key. The file may
+// have come with an image, so a line before the key says which machine has made it.
+std::string Joining::key_to_join() const {
+    const auto file = host_.data_dir / "join.key";
+    std::string machine;
+    std::ifstream("/etc/machine-id") >> machine;
+    const auto maker = "made by " + hash_of(host_.node + " " + machine) + "\n";
+    std::ifstream in(file, std::ios::binary);
+    std::string key{std::istreambuf_iterator<char>(in), {}};
+    if (key.starts_with(maker)) return key.substr(maker.size());
+    if (key.starts_with("-")) return key;  // of release 0.5.0
+    key = make_private_key();
+    coord::replace_file(file, maker + key);
+    return key;
+}
+
+std::string Joining::id() const { return requested_key(make_request(key_to_join())).value(); }
+
 // The cluster is named after its first authority, which an old token may have.
 bool Joining::is_member(const JoinToken& token) const {
     if (!credentials_) return false;
+    if (!token.terms.empty()) return false;  // It names no cluster.
     const auto name = credentials_->authority_name();
     return key_of(credentials_->authority.certificate).starts_with(token.authority) ||
            token.authority.starts_with(name.substr(name.find('-') + 1));
@@ -77,22 +86,26 @@ coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
     if (!token)
         co_return refuse(
             "the token is incomplete: copy everything that 'roster invite' has printed");
+    if (!token->terms.empty() && credentials_ && credentials_->role == HostRole::agent &&
+        host_.client.state() == coord::SessionState::connected && !discard)
+        co_return ClusterAnswer();
     // A host that was revoked, or off for too long, gets no session, and joins again.
     if (is_member(*token)) {
         const auto synced = co_await net::within(
             host_.io, std::chrono::seconds(3), "join", host_.client.sync(std::string(nodes_root)));
         const bool is_connected = host_.client.state() == coord::SessionState::connected;
-        if (is_connected && token->role > credentials_->role)
-            co_return refuse("this host belongs to that cluster already, but not as a server: run "
-                             "'roster members revoke " +
-                             host_.node + "' on a server first");
+        if (is_connected && token->role > credentials_->role) {
+            Attempt attempt{*token, own_entry(host_.network, host_.cluster, host_.node), {}};
+            attempt.is_promotion = true;
+            co_return co_await join_alone(std::move(attempt));
+        }
         if ((synced && *synced) || !co_await is_turned_away(*token)) co_return ClusterAnswer();
     }
     if (host_.has_core) {
         if (auto duty = co_await find_duty(); !duty.empty()) co_return refuse(std::move(duty));
     }
     if (host_.has_core && !discard) {
-        const auto loss = co_await find_loss();
+        const auto loss = co_await find_own_loss();
         if (!loss.empty())
             co_return refuse(loss + ": 'roster join --discard' sets this data aside, in " +
                              (host_.data_dir / "coord.replaced").string());
@@ -101,8 +114,23 @@ coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
     co_return co_await join_alone(std::move(attempt));
 }
 
-coord::Task<ClusterAnswer> Joining::join_by_secret(std::string secret, std::string own) {
-    Attempt attempt{{HostRole::server, {}, {}, {}}, std::move(own), std::move(secret)};
+coord::Task<ClusterAnswer> Joining::join_from_file(JoinToken token) {
+    Attempt attempt{std::move(token), own_entry(host_.network, host_.cluster, host_.node), {}};
+    attempt.is_from_file = true;
+    co_return co_await join_alone(std::move(attempt));
+}
+
+coord::Task<ClusterAnswer> Joining::join_by_secret(std::string secret,
+                                                   std::string own,
+                                                   std::vector<std::string> servers,
+                                                   Refusals& refusals) {
+    Attempt attempt{{HostRole::server, {}, {}, {}},
+                    std::move(own),
+                    std::move(secret),
+                    std::move(servers),
+                    &refusals};
+    attempt.is_promotion = credentials_ && credentials_->role == HostRole::agent;
+    if (credentials_) attempt.token.authority = key_of(credentials_->authority.certificate);
     co_return co_await join_alone(std::move(attempt));
 }
 
@@ -119,31 +147,66 @@ coord::Task<ClusterAnswer> Joining::join_alone(Attempt attempt) {
 
 // Returns the first certificate, or else the refusal that says most.
 coord::Task<JoinAnswer> Joining::ask_servers(Attempt attempt, JoinRequest request) {
-    auto servers = servers_of(attempt.token);
-    for (const auto& name : host_.cluster.servers) {
-        auto server = net::format(net::HostPort{name, client_tls_port});
-        if (name != attempt.own && std::ranges::find(servers, server) == servers.end())
-            servers.push_back(std::move(server));
+    const auto& token = attempt.token;
+    auto servers = attempt.servers;
+    if (attempt.shared_secret.empty()) {
+        std::vector<std::string> names;
+        for (const auto& server : servers_of(token)) {
+            const auto place = net::parse_host_port(server).value_or(net::HostPort());
+            const bool is_name = place.port == client_tls_port && !net::is_ip_address(place.host);
+            if (!server.empty())
+                (is_name ? names : servers).push_back(is_name ? place.host : server);
+        }
+        std::ranges::remove_copy(host_.cluster.servers, std::back_inserter(names), attempt.own);
+        const auto named = co_await find_join_ports(host_.io, std::move(names));
+        for (const auto& server : named)
+            if (std::ranges::count(servers, server) == 0) servers.push_back(server);
     }
-    auto first = defer_host("cluster.servers has no other server");
+    const bool is_host_token = !token.terms.empty();
+    const auto proofs =
+        is_host_token ? Proofs{token.secret, token.authority} : Proofs{attempt.shared_secret};
+    const auto authority = is_host_token ? std::string() : token.authority;
+    auto first = defer_host(is_host_token ? "this token names no server: set cluster.servers"
+                                          : "cluster.servers has no other server");
     for (const auto& server : servers) {
-        auto answer = co_await request_certificate(
-            host_.io, server, attempt.token.authority, request, attempt.shared_secret);
+        auto answer = co_await request_certificate(host_.io, server, authority, request, proofs);
         if (answer.refusal.empty()) co_return answer;
+        if (attempt.refusals != nullptr) attempt.refusals->emplace_back(server, answer);
         if (server == servers.front() || (first.waits && !answer.waits)) first = std::move(answer);
     }
     co_return first;
 }
 
+// Returns why this host cannot use the certificate that it has got; empty: it can.
+std::string Joining::find_fault(const JoinAnswer& answer, const Attempt& attempt) const {
+    const std::chrono::milliseconds ahead(host_.clock_ms() - issued_ms(answer.certificate));
+    if (ahead < certificate_begins || ahead > certificate_lasts) {
+        return fmt::format("this host's clock is {} hours {} the cluster's: set it, and join "
+                           "again with the same token",
+                           std::chrono::abs(ahead) / std::chrono::hours(1),
+                           ahead.count() < 0 ? "behind" : "ahead of");
+    }
+    // A server that was removed has the ports itself until it restarts. A FirstServer has one.
+    const bool has_ports = credentials_ && credentials_->role == HostRole::server &&
+                           credentials_->address == answer.address;
+    if (answer.role == HostRole::agent || has_ports) return {};
+    const auto& cluster = host_.cluster;
+    const bool is_first = !attempt.own.empty() && attempt.own == cluster.servers.front();
+    return !host_.has_core && (is_first || cluster.voters > 0)
+               ? find_port_fault(host_.network, answer.address, {peer_tls_port})
+               : find_port_fault(host_.network, answer.address);
+}
+
 coord::Task<ClusterAnswer> Joining::join_with(Attempt attempt) {
     const auto& token = attempt.token;
-    const auto key_file = host_.data_dir / "join.key";
-    const auto key = key_to_join(key_file);
+    const auto key = attempt.is_promotion ? credentials_->key : key_to_join();
     // The core's data after the restart.
     const auto next_core = host_.data_dir / "coord.new";
     if (!std::exchange(has_next_core_, true)) fs::remove_all(next_core);
     fs::create_directories(next_core / "raft");
-    JoinRequest request{token.secret, host_.node, make_request(key)};
+    JoinRequest request{token.terms.empty() ? token.secret : "", host_.node, make_request(key)};
+    request.terms = token.terms;
+    request.is_from_file = attempt.is_from_file;
     if (token.role == HostRole::agent) {
         request.is_sidecar = host_.cluster.sidecar;
     } else {
@@ -154,27 +217,11 @@ coord::Task<ClusterAnswer> Joining::join_with(Attempt attempt) {
     const auto answer = co_await ask_servers(attempt, std::move(request));
     if (!answer.refusal.empty())
         co_return ClusterAnswer{.refusal = answer.refusal, .waits = answer.waits};
-    const bool is_good =
-        is_key_of(answer.certificate, key) && key_of(answer.authority).starts_with(token.authority);
+    const bool is_good = is_key_of(answer.certificate, key) && !key_of(answer.authority).empty() &&
+                         (!token.terms.empty() || attempt.is_promotion ||
+                          key_of(answer.authority).starts_with(token.authority));
     if (!is_good) co_return refuse("the cluster has sent a certificate that is not for this host");
-    const std::chrono::milliseconds ahead(host_.clock_ms() - issued_ms(answer.certificate));
-    if (ahead < certificate_begins || ahead > certificate_lasts) {
-        co_return refuse(
-            fmt::format("this host's clock is {} hours {} the cluster's: set it, and join "
-                        "again with the same token",
-                        std::chrono::abs(ahead) / std::chrono::hours(1),
-                        ahead.count() < 0 ? "behind" : "ahead of"));
-    }
-    // A server that was removed has the ports itself until it restarts. A FirstServer has one.
-    const bool has_ports = credentials_ && credentials_->role == HostRole::server &&
-                           credentials_->address == answer.address;
-    if (answer.role == HostRole::server && !has_ports) {
-        const bool is_first =
-            !host_.has_core && !attempt.own.empty() && attempt.own == host_.cluster.servers.front();
-        auto why = is_first ? find_port_fault(host_.network, answer.address, {peer_tls_port})
-                            : find_port_fault(host_.network, answer.address);
-        if (!why.empty()) co_return refuse(std::move(why));
-    }
+    if (auto why = find_fault(answer, attempt); !why.empty()) co_return refuse(std::move(why));
     Credentials fresh{answer.role,
                       answer.address,
                       answer.servers,
@@ -182,28 +229,13 @@ coord::Task<ClusterAnswer> Joining::join_with(Attempt attempt) {
                       key,
                       {answer.authority, {}},
                       true,
-                      answer.standbys};
+                      answer.standbys,
+                      answer.is_disposable,
+                      attempt.is_promotion};
     save_credentials(host_.data_dir / "authority", fresh);
-    fs::remove(key_file);
+    fs::remove(host_.data_dir / "join.key");
     host_.restart("it joins the cluster " + fresh.authority_name());
     co_return ClusterAnswer{.restarts = true};
-}
-
-// After a rename, the host's old entry remains until its old session ends. Imported nodes do not
-// count, because their source still has them.
-coord::Task<Joining::Others> Joining::find_others(std::vector<std::string> names) {
-    std::string own;
-    std::ifstream(host_.data_dir / "node-id") >> own;
-    Others others;
-    for (const auto& name : names) {
-        const auto found = co_await host_.client.get_data(std::string(nodes_root) + "/" + name);
-        if (!found) continue;
-        const auto record = decode_node(found->data).value;
-        if (record && (record->id == own || (record->external && is_imported(*record)))) continue;
-        (record && record->external ? others.has_machines : others.has_hosts) = true;
-        if (others.has_hosts) break;
-    }
-    co_return others;
 }
 
 // Returns why this host cannot leave its cluster, even with `discard`; empty: it can.
@@ -214,7 +246,7 @@ coord::Task<std::string> Joining::find_duty() {
     if (!synced) co_return std::string();
     const auto hosts = co_await host_.client.get_children(std::string(nodes_root));
     if (!hosts) co_return std::string();
-    const auto others = co_await find_others(hosts->names);
+    const auto others = co_await find_other_nodes(host_.client, host_.data_dir, hosts->names);
     if (!others.has_hosts) co_return std::string();
     std::string text =
         "this host has a cluster with other hosts. To let the host that printed this token join "
@@ -226,29 +258,16 @@ coord::Task<std::string> Joining::find_duty() {
                           : "let the other hosts join the new cluster first");
 }
 
-coord::Task<std::string> Joining::find_loss() {
-    auto& client = host_.client;
-    const auto hosts = co_await client.get_children(std::string(nodes_root));
-    // An agent has no data of its own.
-    if (!hosts && credentials_ && credentials_->role == HostRole::agent) co_return std::string();
-    if (!hosts) co_return "the core does not answer, so its data cannot be checked";
-    const auto count = [&client](std::string path) -> coord::Task<std::size_t> {
-        const auto children = co_await client.get_children(std::move(path));
-        co_return children ? children->names.size() : 0;
-    };
-    std::size_t admitted = 0;
-    if (credentials_)
-        admitted = co_await count(authority_path(credentials_->authority_name()) + "/names");
-    const auto others = co_await find_others(hosts->names);
-    if (admitted > 1 || others.has_hosts)
-        co_return "this host has a cluster with other hosts ('roster invite' on one of its servers "
-                  "lets more join)";
-    if (others.has_machines) co_return "this host has registered machines without an agent";
-    if (const auto keys = co_await count(std::string(kv_root)); keys > 0)
-        co_return fmt::format("this host has {} keys in its key-value store", keys);
-    if (const auto names = co_await count("/roster/dns"); names > 0)
-        co_return fmt::format("this host has {} names made by DNS UPDATE", names);
-    co_return std::string();
+coord::Task<std::string> Joining::find_own_loss() {
+    if (credentials_) {
+        const auto admitted = co_await host_.client.get_children(
+            authority_path(credentials_->authority_name()) + "/names");
+        if (admitted && admitted->names.size() > 1) co_return has_other_hosts;
+        // An agent has no data of its own.
+        const bool is_connected = host_.client.state() == coord::SessionState::connected;
+        if (!is_connected && credentials_->role == HostRole::agent) co_return std::string();
+    }
+    co_return co_await find_loss(host_.client, host_.data_dir);
 }
 
 }  // namespace agent::authority

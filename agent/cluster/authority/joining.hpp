@@ -5,7 +5,8 @@
 // Read by: the next start, which finds the credentials, and moves the former core's data aside.
 // Thread:  agent.
 // Holds:   a host that others depend on cannot leave. An interrupted attempt can be repeated with
-//          the same token, and joining the same cluster again changes nothing.
+//          the same token, and joining the same cluster again changes nothing. An agent that
+//          becomes a server keeps its key and its session, so its services stay in the answers.
 // Fails:   a sentence for the user. Nothing has changed then.
 
 #include "agent/cluster/authority/credentials.hpp"
@@ -18,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace agent::authority {
@@ -29,32 +31,38 @@ public:
 
     // `discard`: even if that loses keys, DNS names or members.
     coord::Task<ClusterAnswer> join(std::string text, bool discard);
-    // As a server without a core. `own`: its entry in cluster.servers.
-    coord::Task<ClusterAnswer> join_by_secret(std::string secret, std::string own);
-    // Returns what this host would lose in another cluster; empty: only data that comes back by
-    // itself.
-    coord::Task<std::string> find_loss();
+    // As a host without a core, with a token of cluster.token_file.
+    coord::Task<ClusterAnswer> join_from_file(JoinToken token);
+    // As a server. `own`: its entry in cluster.servers; empty: it goes by its address. The answers
+    // of `servers` are added to `refusals`.
+    using Refusals = std::vector<std::pair<std::string, JoinAnswer>>;
+    coord::Task<ClusterAnswer> join_by_secret(std::string secret,
+                                              std::string own,
+                                              std::vector<std::string> servers,
+                                              Refusals& refusals);
+    // Names the key with which this host joins.
+    [[nodiscard]] std::string id() const;
 
 private:
     struct Attempt {
         JoinToken token;            // without an authority and a secret if there is a shared one
         std::string own;            // its entry in cluster.servers, if it has one
-        std::string shared_secret;  // empty: the token has an invitation
-    };
-
-    // The other nodes in this host's cluster. The search ends at the first host.
-    struct Others {
-        bool has_hosts = false;
-        bool has_machines = false;  // without an agent
+        std::string shared_secret;  // empty: the token admits the host
+        std::vector<std::string> servers = {};  // to ask, with a shared secret
+        Refusals* refusals = nullptr;
+        bool is_from_file = false;
+        bool is_promotion = false;  // An agent of the cluster becomes a server.
     };
 
     [[nodiscard]] bool is_member(const JoinToken& token) const;
+    [[nodiscard]] std::string key_to_join() const;
     coord::Task<bool> is_turned_away(JoinToken token);
-    coord::Task<Others> find_others(std::vector<std::string> names);
     coord::Task<std::string> find_duty();
+    coord::Task<std::string> find_own_loss();
     coord::Task<ClusterAnswer> join_alone(Attempt attempt);
     coord::Task<ClusterAnswer> join_with(Attempt attempt);
     coord::Task<JoinAnswer> ask_servers(Attempt attempt, JoinRequest request);
+    [[nodiscard]] std::string find_fault(const JoinAnswer& answer, const Attempt& attempt) const;
 
     const ThisHost& host_;
     const std::optional<Credentials>& credentials_;

@@ -48,6 +48,14 @@ std::vector<std::string> find_named_addresses(const host::Network& network,
     return addresses;
 }
 
+// A host with only IPv6 has no route for IPv4. No packet is sent to the address of the example.
+std::string find_default_address(const host::Network& network) {
+    auto found = network.find_source_address({});
+    if (found.empty()) found = network.find_source_address("2001:db8::1");
+    const bool is_link_local = found.starts_with("fe80:");
+    return is_link_local ? std::string() : found;
+}
+
 std::string listen_address(const host::Network& network, const std::string& server) {
     if (net::is_ip_address(server)) return server;
     const auto is_ipv6 = [](const net::OwnAddress& own) {

@@ -16,6 +16,8 @@
 namespace agent::authority {
 
 Routes read_routes(const host::Network& network);
+// Returns the address of the default route; empty if there is none.
+std::string find_default_address(const host::Network& network);
 // Returns this host's addresses that its name leads to, and then the one in `last_file` if it still
 // has that. Waits a second for DNS.
 std::vector<std::string> find_named_addresses(const host::Network& network,

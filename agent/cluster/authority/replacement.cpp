@@ -29,6 +29,8 @@ begin_replacement(const AuthorityTree& tree, MakeAuthority replace, std::string 
         const bool is_agent = one.host.role == HostRole::agent;
         if (one.key == revoked || (is_agent && !revoked.empty())) continue;
         if (tree.credentials.authority.former && one.authority != authority) {
+            const bool is_forgotten = co_await tree.is_forgotten(one);
+            if (is_agent && is_forgotten) continue;
             const std::string way_out = is_agent ? "revoke" : "remove and revoke";
             co_return Refusal{
                 "the cluster's certificate authority is already being replaced, and " +
@@ -75,13 +77,19 @@ coord::Task<void> end_replacement(const AuthorityTree& tree) {
     if (!found || decode_current_authority(found->data).key != current.key) co_return;
     const auto change = co_await find_replacement(tree);
     if (change.until_ms == 0) co_return;
-    if (!change.late.empty() && tree.clock_ms() < change.until_ms) co_return;
+    std::vector<AdmittedHost> given_up;
     for (const auto& node : change.late) {
         const auto host = co_await tree.find(node);
         const auto* listed = std::get_if<AdmittedHost>(&host);
-        if (listed != nullptr && listed->authority != current.key)
-            static_cast<void>(co_await tree.remove(*listed, std::vector<coord::Op>()));
+        if (listed == nullptr && !std::get<Refusal>(host).is_unknown) co_return;
+        if (listed == nullptr || listed->authority == current.key) continue;
+        const bool is_forgotten = co_await tree.is_forgotten(*listed);
+        const bool is_awaited = listed->host.role == HostRole::server || !is_forgotten;
+        if (is_awaited && tree.clock_ms() < change.until_ms) co_return;
+        given_up.push_back(*listed);
     }
+    for (const auto& listed : given_up)
+        static_cast<void>(co_await tree.remove(listed, std::vector<coord::Op>()));
     const auto ended =
         co_await tree.client.set_data(tree.path("current"), encode(current), found->stat.version);
     if (ended)

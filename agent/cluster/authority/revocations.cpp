@@ -1,6 +1,7 @@
 #include "agent/cluster/authority/revocations.hpp"
 
 #include "agent/base/model/service.hpp"
+#include "agent/cluster/authority/host_token_store.hpp"
 #include "agent/cluster/authority/invitation_store.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fallible.hpp"
@@ -31,7 +32,8 @@ bool bars_secret(std::string_view revocation, const config::ClusterConfig& clust
     const auto is_its_name = [&](const std::string& server) {
         return ("host " + fold_case(server) + ".").starts_with(text + ".");
     };
-    return !text.starts_with("host ") || std::ranges::any_of(cluster.servers, is_its_name);
+    return !text.starts_with("host ") || cluster.voters > 0 || !cluster.tokens.empty() ||
+           std::ranges::any_of(cluster.servers, is_its_name);
 }
 
 // Returns the stats of the children of `below`, by their paths.
@@ -132,7 +134,17 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
                                                          std::string node,
                                                          coord::MembershipAnswer core,
                                                          MakeAuthority replace) {
-    const auto found = co_await tree.find(node);
+    auto found = co_await tree.find(node);
+    auto replaced = co_await tree.list("replaced");
+    if (!replaced) co_return Refusal{no_answer};
+    std::erase_if(*replaced,
+                  [&](const auto& one) { return fold_case(one.host.node) != fold_case(node); });
+    std::vector<coord::Op> ops;
+    for (const auto& one : *replaced)
+        ops.emplace_back(coord::RemoveOp{tree.path("replaced/" + one.key)});
+    const bool is_listed = std::holds_alternative<AdmittedHost>(found);
+    if (!is_listed && std::get<Refusal>(found).is_unknown && !replaced->empty())
+        found = replaced->front();  // It still knows the authority's key.
     if (const auto* refusal = std::get_if<Refusal>(&found)) {
         if (!refusal->is_unknown) co_return *refusal;
         const auto noted = co_await tree.client.exists(tree.path(revocation_of(node)));
@@ -143,7 +155,6 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
     const auto& host = std::get<AdmittedHost>(found);
     const auto room = co_await make_room_to_revoke(tree, host.host);
     if (room.failed()) co_return Refusal{room.why()};
-    std::vector<coord::Op> ops;
     if (host.host.role == HostRole::agent) {
         const bool is_noted = co_await note_revoked(tree, host);
         if (!is_noted) co_return Refusal{no_answer};
@@ -166,9 +177,19 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
     if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
     const bool is_noted = co_await note_revoked(tree, host);
     if (!is_noted) co_return Refusal{no_answer};
+    const bool is_distrusted = co_await distrust_secret(tree);
+    if (!is_distrusted)
+        co_return Refusal{"the servers' secret cannot be marked as distrusted: check that this "
+                          "server can read cluster.secret_file, and try again"};
     ops.push_back(std::get<coord::Op>(std::move(next)));
     co_await forget_tokens(tree);  // A repeated command cannot tell that the host was a server.
-    auto done = co_await tree.remove(host, std::move(ops));
+    std::variant<HostRole, Refusal> done = HostRole::server;
+    if (is_listed) {
+        done = co_await tree.remove(host, std::move(ops));
+    } else {
+        const auto made = co_await tree.client.multi(std::move(ops));
+        if (!made || made->first_error() != coord::Errc::ok) done = Refusal{no_answer};
+    }
     if (std::holds_alternative<HostRole>(done)) co_await forget_tokens(tree);
     co_return done;
 }

@@ -25,7 +25,8 @@ inline constexpr std::size_t revocations_max = 10'000;  // znodes below `revoked
 std::vector<std::string> revocations_of(const CertifiedHost& host);
 
 // The core then disconnects the host. A revoked server has known the authority's key. So the cluster
-// gets a new authority from `replace`. A server is refused while `core` lists its id as a member.
+// gets a new authority from `replace`, and distrusts the servers' secret. That also works for a server
+// that has been replaced. A server is refused while `core` lists its id as a member.
 // A host that is revoked already counts as an agent, so the caller can finish an interrupted command.
 coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tree,
                                                          std::string node,

@@ -77,18 +77,37 @@ bool is_same_proof(std::string_view one, std::string_view other) {
     return one.size() == other.size() && ::CRYPTO_memcmp(one.data(), other.data(), one.size()) == 0;
 }
 
-coord::Task<std::string> refuse_stranger(boost::asio::io_context& io,
-                                         const config::ClusterConfig& cluster,
-                                         std::string server_key,
-                                         JoinRequest request,
-                                         std::string from) {
+std::string refuse_stranger(const config::ClusterConfig& cluster,
+                            std::string_view server_key,
+                            const JoinRequest& request) {
     if (cluster.secret_file.empty())
-        co_return "it has no cluster.secret_file: 'roster invite --server' there prints a token";
+        return "it has no cluster.secret_file: 'roster invite --server' there prints a token";
     const auto secret = read_secret(cluster.secret_file);
-    if (!secret.value) co_return "it cannot use its own cluster.secret_file";
+    if (!secret.value) return "it cannot use its own cluster.secret_file";
     if (!is_same_proof(request.proof, prove_request(*secret.value, server_key, request)))
-        co_return "the secrets differ: cluster.secret_file must be the same on all servers";
-    const auto& name = request.address;
+        return "the secrets differ: cluster.secret_file must be the same on all servers";
+    return {};
+}
+
+bool is_known_by_entry(const config::ClusterConfig& cluster, const std::string& entry) {
+    return cluster.voters == 0 || std::ranges::count(cluster.servers, entry) > 0;
+}
+
+coord::Task<std::string> refuse_place(boost::asio::io_context& io,
+                                      const config::ClusterConfig& cluster,
+                                      std::string name,
+                                      std::string from) {
+    if (!is_known_by_entry(cluster, name)) {
+        for (const auto& server : cluster.servers) {
+            const auto found = co_await net::resolve_host(io, server);
+            if (found.value && std::ranges::count(*found.value, from) > 0) co_return std::string();
+        }
+        co_return fmt::format("its cluster.servers ({}) does not resolve to {}",
+                              fmt::join(cluster.servers, ", "),
+                              from);
+    }
+    if (name.empty())
+        co_return "it has no cluster.voters, so it admits only the servers that it lists";
     if (std::ranges::find(cluster.servers, name) == cluster.servers.end())
         co_return name + " is not in its cluster.servers";
     const auto found = co_await net::resolve_host(io, name);

@@ -67,6 +67,7 @@ struct AbsentHost {
     bool was_server = false;
     bool stays_up = false;  // its agent was stopped, but the host was neither shut down nor drained
     bool has_hook = false;  // it had virtual addresses, which go on working without the agent
+    bool is_terminated = false;  // it was disposable, and was not lost together with many others
 
     bool operator==(const AbsentHost&) const = default;
 };
@@ -254,6 +255,7 @@ constexpr auto fields_of(const AbsentHost*) {
         Field{&AbsentHost::was_server, {.znode = "server"}},
         Field{&AbsentHost::stays_up, {.znode = "staysUp"}, {.optional = true}},
         Field{&AbsentHost::has_hook, {.znode = "hasHook"}, {.optional = true}},
+        Field{&AbsentHost::is_terminated, {.znode = "terminated"}, {.optional = true}},
     };
 }
 constexpr auto fields_of(const Namesake*) {

@@ -56,7 +56,9 @@ auto group_of(const bulletins::Finding& finding) {
     return std::tuple(finding.service, finding.kind);
 }
 
-bool is_lost(const bulletins::AbsentHost& host) { return host.why == bulletins::Absence::lost; }
+bool is_lost(const bulletins::AbsentHost& host) {
+    return host.why == bulletins::Absence::lost && !host.is_terminated;
+}
 
 // How many hosts were lost at about the same time as this one.
 std::size_t count_lost_with(const bulletins::HostsBulletin& hosts,

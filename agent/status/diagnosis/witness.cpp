@@ -232,7 +232,7 @@ void Witness::publish(const catalog::Publication& publication) {
 void Witness::publish(const bulletins::Bulletins& bulletins) {
     std::set<std::string> lost;
     for (const auto& host : bulletins.hosts.absent)
-        if (host.why == bulletins::Absence::lost) lost.insert(host.node);
+        if (host.why == bulletins::Absence::lost && !host.is_terminated) lost.insert(host.node);
     if (lost == state_->lost) return;
     state_->lost = std::move(lost);
     if (state_->revision) state_->review();

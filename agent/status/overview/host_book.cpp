@@ -36,7 +36,8 @@ std::unordered_set<std::string_view> find_renamed(const KnownHosts& absent, cons
 
 bool is_recorded(const SeenHost& host, const HostRecord& record) {
     const auto facts_of = [](const auto& one) {
-        return std::tie(one.id, one.address, one.version, one.is_server, one.is_sidecar);
+        return std::tie(
+            one.id, one.address, one.version, one.is_server, one.is_sidecar, one.is_disposable);
     };
     return record.state == Presence::here && facts_of(host) == facts_of(record) &&
            record.services.empty() && !record.stays_up && !record.has_hook;
@@ -51,7 +52,7 @@ Presence presence_of_absent(const SeenHost* last) {
 bool is_over(const HostRecord& record, const SeenHost* last, Now now, Ages& ages) {
     if (record.is_sidecar && presence_of_absent(last) != Presence::lost) return true;
     const std::chrono::milliseconds kept =
-        record.is_sidecar ? lost_sidecars_kept : absent_hosts_kept;
+        record.is_sidecar || record.is_disposable ? lost_sidecars_kept : absent_hosts_kept;
     return record.state != Presence::here && ages.note(record.since_ms, now) > kept;
 }
 
@@ -71,6 +72,17 @@ judge_absent(const HostRecord& known, const SeenHost* last, Judged judged, std::
     if (was_here && last != nullptr) record.services = last->services;
     record.services.resize(std::min(record.services.size(), services_named_max));
     return record;
+}
+
+// Whether three hosts, and a fifth of all, were lost within moments. `losses`: their times, sorted.
+bool is_one_of_many(std::int64_t lost_ms,
+                    const std::vector<std::int64_t>& losses,
+                    std::size_t hosts) {
+    constexpr std::int64_t together_ms = 15'000;
+    const auto together =
+        static_cast<std::size_t>(std::ranges::upper_bound(losses, lost_ms + together_ms) -
+                                 std::ranges::lower_bound(losses, lost_ms - together_ms));
+    return together >= 3 && 5 * together >= hosts;
 }
 
 }  // namespace
@@ -108,7 +120,10 @@ std::map<std::string, std::optional<HostRecord>> review(const HostRecords& known
                                    was_here ? old->since_ms : now.day_ms,
                                    {},
                                    host.is_server,
-                                   host.is_sidecar};
+                                   host.is_sidecar,
+                                   false,
+                                   false,
+                                   host.is_disposable};
     }
     for (; next != known.end(); ++next) absent.push_back(&*next);
     const auto renamed = find_renamed(absent, here);
@@ -130,6 +145,10 @@ bulletins::HostsBulletin list_absent(const HostRecords& known, const SeenHosts& 
     KnownHosts absent;
     for (const auto& one : known)
         if (one.second.state != Presence::here && !here.contains(one.first)) absent.push_back(&one);
+    std::vector<std::int64_t> losses;
+    for (const auto* one : absent)
+        if (one->second.state == Presence::lost) losses.push_back(one->second.since_ms);
+    std::ranges::sort(losses);
     KnownHosts listed(std::min(absent.size(), bulletins::bulletin_entries_max));
     std::ranges::partial_sort_copy(absent, listed, [](const auto* a, const auto* b) {
         return std::tie(b->second.since_ms, a->first) < std::tie(a->second.since_ms, b->first);
@@ -145,7 +164,9 @@ bulletins::HostsBulletin list_absent(const HostRecords& known, const SeenHosts& 
                                    record.version,
                                    record.is_server,
                                    record.state == Presence::stopped && record.stays_up,
-                                   record.has_hook});
+                                   record.has_hook,
+                                   record.is_disposable && record.state == Presence::lost &&
+                                       !is_one_of_many(record.since_ms, losses, known.size())});
     }
     return bulletin;
 }

@@ -5,7 +5,8 @@
 // Read by: HostKeeper, which writes the changes and the bulletin.
 // Thread:  any; pure functions, and values.
 // Holds:   a host is forgotten on request, or 72 hours after it disappeared. A sidecar is
-//          forgotten when it stops, or ten minutes after it was lost.
+//          forgotten when it stops, or ten minutes after it was lost. A disposable host is
+//          forgotten ten minutes after either, which leaves time for a reboot.
 
 #include "agent/base/model/ages.hpp"
 #include "agent/base/model/fields.hpp"
@@ -45,6 +46,7 @@ struct HostRecord {
     bool is_sidecar = false;
     bool stays_up = false;  // these two: as in AbsentHost
     bool has_hook = false;
+    bool is_disposable = false;
 
     bool operator==(const HostRecord&) const = default;
 };
@@ -60,6 +62,7 @@ constexpr auto fields_of(const HostRecord*) {
         Field{&HostRecord::is_sidecar, {.znode = "sidecar"}, {.optional = true}},
         Field{&HostRecord::stays_up, {.znode = "staysUp"}, {.optional = true}},
         Field{&HostRecord::has_hook, {.znode = "hasHook"}, {.optional = true}},
+        Field{&HostRecord::is_disposable, {.znode = "disposable"}, {.optional = true}},
     };
 }
 std::string encode(const HostRecord& record);
@@ -77,6 +80,7 @@ struct SeenHost {
     bool is_sidecar = false;
     bool stays_up = false;
     bool has_hook = false;
+    bool is_disposable = false;
 };
 
 using HostRecords = std::map<std::string, HostRecord, std::less<>>;  // by node

@@ -14,6 +14,7 @@ void HostSightings::see(const NodeRecord& record) {
     host.version = record.version;
     host.is_server = !record.raft_id.empty();
     host.is_sidecar = record.is_sidecar;
+    host.is_disposable = record.is_disposable;
     host.is_leaving = record.leaving;
     host.stays_up = record.stays_up;
     host.has_hook = !record.virtual_range.empty();

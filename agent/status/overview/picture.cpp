@@ -482,9 +482,9 @@ void Picture::add_hosts(const Reader& reader, Overview& to) const {
         if (!sees(reader.sees_host, absent.node) || hosts_.contains(absent.node)) continue;
         ++to.hosts;
         ++to.absent;
-        const bool is_on_purpose =
-            absent.why == bulletins::Absence::stopped || absent.why == bulletins::Absence::revoked;
+        const bool is_on_purpose = absent.why != bulletins::Absence::lost || absent.is_terminated;
         auto line = line_of(absent);
+        if (absent.is_terminated) line.why = "lost, but disposable";
         const auto since = absences_.find(absent.since_ms, now_);
         const bool is_overdue = absent.stays_up && describe_stop(absent, since, now_, line);
         (is_on_purpose && !is_overdue ? to.on_purpose : to.wrong).push_back(std::move(line));

@@ -20,7 +20,7 @@ TEST(Router, answers_an_unknown_path_with_404_and_a_hint) {
 TEST(Router, answers_501_for_what_consul_has_and_this_agent_has_not) {
     const Face face;
 
-    for (const auto* path : {"/v1/operator/autopilot/health", "/v1/agent/connect/ca/leaf/web"}) {
+    for (const auto* path : {"/v1/operator/autopilot/state", "/v1/agent/connect/ca/leaf/web"}) {
         for (const auto* method : {"GET", "PUT", "DELETE"}) {
             const auto reply = face.client().exchange(method, path);
             EXPECT_EQ(reply.status, 501) << method << " " << path;

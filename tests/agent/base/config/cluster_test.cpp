@@ -26,6 +26,14 @@ TEST(ClusterSection, names_what_cannot_work) {
                              "servers = ['a,b']",
                              "servers = ['s1', 'S1']",
                              "secret_file = '/s'",
+                             "voters = 2",
+                             "voters = 9",
+                             "voters = 3\n[coord]\nconnect = 'zk1'",
+                             "replace_after = '1m'",
+                             "voters = 3\nreplace_after = '1s'",
+                             "tokens = ['web']",
+                             "token_file = '/t'\ntokens = ['Web']",
+                             "token_file = '/t'\ntokens = ['web.x']",
                              "servers = ['s1']\nsecret_file = '/s'\nsidecar = true",
                              "token_file = '/t'\n[coord]\nconnect = 'zk1'"})
         EXPECT_EQ(tests::wrong(std::string("[cluster]\n") + text).size(), 1U) << text;

@@ -1,6 +1,7 @@
 #include "agent/cluster/authority/admissions.hpp"
 
 #include "agent/base/model/service.hpp"
+#include "agent/cluster/authority/disposable_hosts.hpp"
 #include "agent/cluster/authority/invitation_store.hpp"
 #include "agent/cluster/authority/revocations.hpp"
 #include "tests/agent/cluster/authority/admitting_core.hpp"
@@ -281,10 +282,10 @@ TEST_F(SidecarAdmissions, one_that_the_master_has_forgotten_is_out_until_it_show
     const auto known = join_as_sidecar("known", other_key);
     ASSERT_TRUE(coord::run_task(io, client.ensure_path(std::string(hosts_root) + "/known")));
 
-    coord::run_task(io, admissions.forget_sidecars());
+    coord::run_task(io, delist_forgotten(admissions.tree()));
     EXPECT_TRUE(connects(gone.certificate, key)) << "it has had no time to connect";
     now_ms += in_ms(1h);
-    coord::run_task(io, admissions.forget_sidecars());
+    coord::run_task(io, delist_forgotten(admissions.tree()));
     EXPECT_FALSE(connects(gone.certificate, key));
     EXPECT_TRUE(connects(known.certificate, other_key));
 

@@ -13,11 +13,13 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 
 namespace agent::authority {
 
 struct AdmittingCore : testing::Test {
-    AdmittingCore() {
+    // The secret's file is in `directory`.
+    explicit AdmittingCore(config::ClusterConfig given = {}) : cluster(std::move(given)) {
         client.start();
         EXPECT_TRUE(coord::run_until(
             io, [this] { return client.state() == coord::SessionState::connected; }));
@@ -59,6 +61,10 @@ struct AdmittingCore : testing::Test {
         };
         return options;
     }
+    [[nodiscard]] config::ClusterConfig with_secret(config::ClusterConfig given) const {
+        if (!given.secret_file.empty()) given.secret_file = directory.path() / given.secret_file;
+        return given;
+    }
     coord::ClientOptions client_options() {
         coord::ClientOptions options;
         options.connect = "127.0.0.1:1";
@@ -97,7 +103,8 @@ struct AdmittingCore : testing::Test {
     boost::asio::io_context io;
     coord::RunningCore core{core_options()};
     coord::Client client{io, client_options()};
-    Admissions admissions{{client, credentials, [this] { return now_ms; }}};
+    config::ClusterConfig cluster;
+    Admissions admissions{{client, credentials, [this] { return now_ms; }, with_secret(cluster)}};
 };
 
 }  // namespace agent::authority

@@ -19,7 +19,8 @@ struct SharedSecret : testing::Test {
     SharedSecret() { std::ofstream(cluster.secret_file) << secret << "\r\n"; }
 
     bool admits(const JoinRequest& asked, const std::string& from = "127.0.0.2") {
-        return coord::run_task(io, refuse_stranger(io, cluster, "key", asked, from)).empty();
+        return refuse_stranger(cluster, "key", asked).empty() &&
+               coord::run_task(io, refuse_place(io, cluster, asked.address, from)).empty();
     }
     [[nodiscard]] JoinRequest proven(const std::string& address, const std::string& key) const {
         JoinRequest request{{}, "s2", "request", 7, address};

@@ -34,6 +34,20 @@ TEST(HostBook, an_absent_host_is_kept_for_its_time_whatever_the_clock_does) {
     EXPECT_TRUE(is_forgotten(support::now_at(now + kept_ms + 1, -support::one_day)));
 }
 
+TEST(HostBook, disposable_hosts_count_as_terminated_unless_many_are_lost_together) {
+    HostRecords known{{"a", present}, {"b", present}, {"c", present}};
+    const auto lose = [&](const char* node, std::int64_t at_ms) {
+        known[node] = {.state = Presence::lost, .since_ms = at_ms, .is_disposable = true};
+        return list_absent(known, {}).absent.front().is_terminated;
+    };
+
+    EXPECT_TRUE(lose("d", now));
+    EXPECT_TRUE(lose("e", now + 60'000));
+    EXPECT_TRUE(lose("f", now + 61'000));
+    EXPECT_FALSE(lose("g", now + 62'000));
+    EXPECT_EQ(first_review(known, {}, {}, Judged::seen_leaving, now + 601'000).size(), 1U);
+}
+
 TEST(HostBook, a_new_host_is_written_once) {
     const auto changes = first_review({}, {{"host1", seen}}, {}, Judged::all, now);
 

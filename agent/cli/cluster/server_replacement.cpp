@@ -1,0 +1,129 @@
+// `roster servers replace`. The agent takes the steps; this asks for them, and shows them.
+// Tested by: tests/system/replaced_servers_test.py
+#include "agent/base/model/record_json.hpp"
+#include "agent/base/net/duration.hpp"
+#include "agent/cli/api_client.hpp"
+#include "agent/cli/commands.hpp"
+#include "agent/cli/console.hpp"
+#include "agent/cli/interrupt_notice.hpp"
+#include "agent/cli/pause.hpp"
+#include "agent/cli/reply.hpp"
+#include "coord/base/encoding.hpp"
+
+#include <CLI/CLI.hpp>
+#include <chrono>
+#include <memory>
+#include <ostream>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace agent::cli {
+namespace {
+
+struct ReplaceOptions {
+    std::string http_addr;
+    std::string old;
+    std::string successor;
+    std::string wait = "10m";
+};
+
+struct SwapProgress {
+    std::string step;
+    std::string raft_id;  // of the old server, whose name may become the new one's
+};
+
+SwapProgress read_swap(const JsonReader& in) { return {in.text("Step"), in.text("RaftID")}; }
+
+// Only root on the new host can make it a server. Returns the exit code.
+int ask_for_consent(const Console& console, const ReplaceOptions& options) {
+    const auto reply = ApiClient(options.http_addr)
+                           .put("/v1/roster/cluster/invite?server&for=" + options.wait, {});
+    const auto token = read_object(reply, [](const JsonReader& in) { return in.text("Token"); });
+    if (const auto* failure = std::get_if<ApiFailure>(&token))
+        return complain(console, "servers replace", *failure);
+    console.out << printable(options.successor)
+                << ": not a server yet. Run 'roster join' there as root, and paste this token:\n"
+                << std::get<std::string>(token) << "\n";
+    return exit_ok;
+}
+
+// Returns the exit code.
+int show_step(const Console& console, const ReplaceOptions& options, const std::string& step) {
+    const auto old = printable(options.old);
+    const auto successor = printable(options.successor);
+    if (step == "awaits_server") return ask_for_consent(console, options);
+    if (step == "catches_up") console.out << successor << ": catching up\n";
+    if (step == "swaps") console.out << old << ": leaving the core\n";
+    if (step == "done")
+        console.out
+            << old << ": replaced by " << successor
+            << "\nWipe the old server's disk: it has the cluster's data, and the key of its "
+               "certificate authority.\nIf you cannot, run 'roster members revoke' for it.\n";
+    return exit_ok;
+}
+
+int replace_server(const Console& console, const ReplaceOptions& options) {
+    constexpr int unavailable = 503;
+    const InterruptNotice notice("servers replace",
+                                 "the replacement may go on: run the command again to finish it");
+    const auto give_up = std::chrono::steady_clock::now() + *net::parse_duration(options.wait);
+    const auto path =
+        "/v1/roster/servers/replace?new=" + coord::percent_encode(options.successor) + "&old=";
+    auto old = coord::percent_encode(options.old);
+    std::set<std::string> shown;
+    while (std::chrono::steady_clock::now() < give_up) {
+        const auto read = read_object(ApiClient(options.http_addr).put(path + old, {}), read_swap);
+        if (const auto* const swap = std::get_if<SwapProgress>(&read)) {
+            old = coord::percent_encode(swap->raft_id) + "&repeated";
+            const bool is_new = shown.insert(swap->step).second;
+            const int code = is_new ? show_step(console, options, swap->step) : exit_ok;
+            console.out << std::flush;
+            if (code != exit_ok || swap->step == "done") return code;
+        } else if (std::get<ApiFailure>(read).status != unavailable) {
+            return complain(console, "servers replace", std::get<ApiFailure>(read));
+        }
+        pause_for(std::chrono::milliseconds(500));
+    }
+    return complain(console,
+                    "servers replace",
+                    {exit_late,
+                     options.old + " has not been replaced within " + options.wait +
+                         ": see 'roster servers', and run the same command again"});
+}
+
+}  // namespace
+
+void add_server_replacement(CLI::App& servers, Choice& choice) {
+    auto* command = servers.add_subcommand(
+        "replace", "Let another host take the place of a server, whether or not that is running");
+    command->footer(
+        R"(Run this command on a server that stays. If NEW is not a server yet, the command
+prints a token for 'roster join' on that host, and waits. NEW may be a host of
+the cluster: its services stay in the answers. Those of OLD leave them.)");
+    const auto options = std::make_shared<ReplaceOptions>();
+    command->add_option("OLD", options->old, "The server's name or address")
+        ->required()
+        ->type_name("");
+    command->add_option("NEW", options->successor, "The new server's name or address")
+        ->required()
+        ->type_name("");
+    command->add_option("--wait", options->wait, "How long to wait")
+        ->type_name("DURATION")
+        ->capture_default_str()
+        ->check([](const std::string& text) {
+            const auto wait = net::parse_duration(text);
+            const bool fits =
+                wait && *wait >= std::chrono::seconds(1) && *wait <= std::chrono::days(7);
+            return std::string(fits ? "" : "must be a duration from 1s to 7d, such as 10m");
+        });
+    add_http_addr(*command, options->http_addr);
+    command->callback([options, &choice] {
+        choice.command = [options, &console = choice.console] {
+            return replace_server(console, *options);
+        };
+    });
+}
+
+}  // namespace agent::cli
