@@ -61,6 +61,6 @@ declare(COST 200 bridge haproxy_3 replays sinks)
 declare(COST 100 cluster_faults cluster_network findings guide hosts import_stages jobs join kubernetes named_servers openapi outages
   real_clients repair rolling site_failover sites standby)
 # These start early. Otherwise ctest would give each slot that becomes free to a lighter test, and run them last.
-set(heavy compose containers image kv_export lint page page_edit page_input page_tls release resolver_service service units)
+set(heavy ansible_role compose containers image kv_export lint page page_edit page_input page_tls release resolver_service service units)
 declare(PROCESSORS ${most_of_a_processor} ${heavy})
 declare(COST 150 ${heavy})
