@@ -201,7 +201,13 @@ void Agent::start() {
          known.clock_ms(),
          [&](std::string node) { return registry::retire_host(known.client, std::move(node)); },
          self.core.server_list(),
-         self.core.door().order});
+         self.core.door().order,
+         [&notes = groups_.duties.notes](std::string node, std::string why) {
+             notes.write({.kind = journal::Subject::cluster,
+                          .host = std::move(node),
+                          .what = "server replaced",
+                          .why = std::move(why)});
+         }});
     try {
         parts_->start();
     } catch (...) {

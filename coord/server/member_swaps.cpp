@@ -1,4 +1,5 @@
-// Tested by: tests/coord/server/member_upkeep_test.cpp
+// Tested by: tests/system/replaced_servers_test.py
+// Its rules are tested in tests/coord/server/member_upkeep_test.cpp.
 #include "coord/server/member_swaps.hpp"
 
 #include "coord/base/log.hpp"
@@ -103,7 +104,10 @@ void MemberSwaps::plan_for_dead(MemberPlans& plans, const MemberList& members, T
     }
 }
 
-std::string plan_swap(MemberPlans& plans, const MemberList& members, const MembershipOrder& order) {
+std::string plan_swap(MemberPlans& plans,
+                      const MemberList& members,
+                      const MembershipOrder& order,
+                      const Healing& healing) {
     const auto* const old = find_member(members, MemberId{order.member});
     const auto* const successor = find_member(members, order.address);
     if (old == nullptr || successor == nullptr || old == successor)
@@ -115,7 +119,10 @@ std::string plan_swap(MemberPlans& plans, const MemberList& members, const Membe
         swap->second.goal = Goal::retiring;
         return {};
     }
-    if (votes(*old) && votes(*successor) && voters_among(members) % 2 == 1)
+    const auto voters = voters_among(members);
+    const bool has_spare_vote =
+        voters % 2 == 0 && voters > (healing.voters == 0 ? 3 : healing.voters);
+    if (votes(*old) && votes(*successor) && !has_spare_vote)
         return "the new server votes already, so the core would have fewer voters: name a "
                "stand-by, or use 'roster servers remove'";
     plans[old->member.id] = {Goal::retiring, order.address};

@@ -51,7 +51,10 @@ private:
 };
 
 // Adds the plan for an operator's order to replace a server. Returns why it cannot.
-std::string plan_swap(MemberPlans& plans, const MemberList& members, const MembershipOrder& order);
+std::string plan_swap(MemberPlans& plans,
+                      const MemberList& members,
+                      const MembershipOrder& order,
+                      const Healing& healing);
 // Returns the next step of the swap that is planned.
 std::optional<MembershipOrder> next_in_swap(const MemberPlans& plans, const MemberList& members);
 

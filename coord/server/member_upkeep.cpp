@@ -66,7 +66,8 @@ void MemberUpkeep::tick(Time now) {
 MembershipAnswer MemberUpkeep::replace(const MembershipOrder& order) const {
     MembershipAnswer answer;
     auto plans = around_.plans();
-    answer.why = plans ? plan_swap(*plans, around_.members(), order) : "try again in a moment";
+    answer.why = plans ? plan_swap(*plans, around_.members(), order, around_.healing)
+                       : "try again in a moment";
     if (!answer.why.empty())
         answer.verdict = plans ? Verdict::refused : Verdict::unavailable;
     else

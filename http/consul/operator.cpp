@@ -11,12 +11,15 @@
 #include "http/server/not_offered.hpp"
 #include "http/server/read.hpp"
 
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <chrono>
 #include <optional>
 
 namespace http {
@@ -131,7 +134,12 @@ json::object encode_configuration(const Api& api, const coord::MembershipAnswer&
                         {"Cluster", id_of(answer.cluster)},
                         {"Waiting", std::move(waiting)}};
     // A removed server has no leader, but that says nothing about the cluster.
-    object["Advice"] = answer.why.empty() ? agent::overview::advise(core) : std::string();
+    auto advice = answer.why.empty() ? agent::overview::advise(core) : std::string();
+    if (answer.voters_wanted > 0 && !advice.empty() &&
+        !std::ranges::all_of(core, &agent::bulletins::CoreServer::is_connected))
+        advice += "With a leader, a dead server is replaced after cluster.replace_after. A voter "
+                  "needs a stand-by for that.\n";
+    object["Advice"] = advice;
     if (!answer.why.empty()) object["State"] = answer.why;
     if (answer.upgrade) object["Upgrade"] = encode_upgrade(catalog, *answer.upgrade);
     return object;
@@ -167,28 +175,30 @@ json::object encode_health(const Api& api, const coord::MembershipAnswer& answer
             {"Servers", std::move(servers)}};
 }
 
-Response
-reply_with_health(const Api& api, const Request& request, const coord::MembershipAnswer& answer) {
-    const auto health = encode_health(api, answer);
-    auto response = reply(request, health);
-    if (!health.at("Healthy").as_bool()) response.status = 429;  // as Consul does
-    return response;
+// A link to a dead host counts as connected for some seconds. So a voter must store a new entry.
+// For those that do not within a second, `behind` is unknown.
+coord::Task<coord::MembershipAnswer> list_living(AdminApi& api) {
+    const coord::MembershipOrder listing;
+    auto answer = co_await api.parts.core.order(listing);
+    const auto is_old = [&answer, before = answer.index](const coord::ListedServer& server) {
+        return server.role == coord::ListedServer::Role::voter && server.connected &&
+               answer.index - server.behind.value_or(answer.index) <= before;
+    };
+    if (std::ranges::none_of(answer.servers, &coord::ListedServer::leads)) co_return answer;
+    static_cast<void>(co_await api.stores.kv.sync());
+    boost::asio::steady_timer pause(co_await boost::asio::this_coro::executor);
+    for (int tries = 0; tries < 20 && std::ranges::any_of(answer.servers, is_old); ++tries) {
+        pause.expires_after(std::chrono::milliseconds(tries == 0 ? 0 : 50));
+        co_await pause.async_wait(coord::use_tuple);
+        answer = co_await api.parts.core.order(listing);
+    }
+    for (auto& server : answer.servers)
+        if (is_old(server)) server.behind.reset();
+    co_return answer;
 }
 
-Response
-reply_with_servers(const Api& api, const Request& request, const coord::MembershipAnswer& answer) {
-    auto servers = encode_configuration(api, answer);
-    // A change needs a majority, so a missing leader has just removed or demoted itself.
-    if (request.method != "GET" &&
-        std::ranges::none_of(answer.servers, &coord::ListedServer::leads))
-        servers["Advice"] = "It was the leader, so the other voters elect a new one now.\n";
-    return reply(request, servers);
-}
-
-coord::Task<Response> carry_out(AdminApi& api,
-                                const Request& request,
-                                coord::MembershipOrder order,
-                                decltype(reply_with_servers)* respond = reply_with_servers) {
+coord::Task<Response>
+carry_out(AdminApi& api, const Request& request, coord::MembershipOrder order) {
     if (!api.parts.core.order) co_return refuse_without_core(api);
     std::function<coord::Task<coord::MembershipAnswer>()> work =
         [&core = api.parts.core, order = std::move(order)] { return core.order(order); };
@@ -200,7 +210,12 @@ coord::Task<Response> carry_out(AdminApi& api,
     }
     const auto status = statuses.at(static_cast<std::size_t>(answer->verdict));
     if (status != 200) co_return plain(status, std::move(answer->why));
-    co_return respond(api, request, *answer);
+    auto servers = encode_configuration(api, *answer);
+    // A change needs a majority, so a missing leader has just removed or demoted itself.
+    if (request.method != "GET" &&
+        std::ranges::none_of(answer->servers, &coord::ListedServer::leads))
+        servers["Advice"] = "It was the leader, so the other voters elect a new one now.\n";
+    co_return reply(request, servers);
 }
 
 // Returns the host of the order's server; if that is unknown, its address or ID.
@@ -279,8 +294,15 @@ coord::Task<Response> get_raft_configuration(AdminApi& api, const Request& reque
 }
 
 coord::Task<Response> get_autopilot_health(AdminApi& api, const Request& request) {
-    coord::MembershipOrder order;
-    co_return co_await carry_out(api, request, std::move(order), reply_with_health);
+    if (!api.parts.core.order) co_return refuse_without_core(api);
+    std::function<coord::Task<coord::MembershipAnswer>()> work = [&api] {
+        return list_living(api);
+    };
+    const auto answer = co_await api.agent.run(std::move(work), agent_patience);
+    const auto health = encode_health(api, answer.value_or(coord::MembershipAnswer()));
+    auto response = reply(request, health);
+    if (!health.at("Healthy").as_bool()) response.status = 429;  // as Consul does
+    co_return response;
 }
 
 coord::Task<Response> put_raft_peer(AdminApi& api, const Request& request) {

@@ -46,6 +46,7 @@ coord::Task<Response> carry_out(Api& api, const Request& request, Work work) {
     json::object body{{"Restarts", answer->restarts}};
     if (!answer->token.empty()) body["Token"] = answer->token;
     if (!answer->invitations.empty()) body["Ended"] = encode_invitations(answer->invitations);
+    if (!answer->advice.empty()) body["Advice"] = answer->advice;
     if (answer->distrusts_secret) body["SecretDistrusted"] = true;
     if (request.method == "GET") body = {{"Invitations", encode_invitations(answer->invitations)}};
     auto done = reply(request, body);

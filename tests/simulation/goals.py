@@ -26,7 +26,7 @@ OUT_OF_REACH = {
         "file_not_read files_edited grant_ignored list_faulty no_dns_name quota_exceeded sink_incomplete variable_literal variable_unknown "
         "metadata_ignored virtual_needs_ipv4 virtual_ranges_differ znode_skipped "
         "dns_hostname_hidden dns_hostname_not_followed dns_hostname_short dns_hostname_unknown "
-        "host_refused secret_distrusted server_not_admitted token_ending",
+        "host_refused secret_distrusted server_not_admitted token_ending too_few_voters",
     "it needs far more data": "virtual_range_full virtual_range_too_small core_memory_full keys_large caller_busy external_behind "
         "dns_incomplete logins_full more_problems too_many_expectations",
     "it needs a bug of the agent": "entry_quarantined quarantine_not_saved",

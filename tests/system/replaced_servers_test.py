@@ -5,6 +5,7 @@ tests/simulation/replacement_test.py varies the order of such events.
 
 import json
 import pathlib
+import re
 import secrets
 import shutil
 import signal
@@ -89,6 +90,15 @@ class Fleet(BareHosts):
             host.stop()
         self.form()
 
+    def test_a_cluster_of_one_under_that_name_grows(self):
+        first, _, third, *_ = self.hosts
+        self.name(first)
+        self.as_server(first, "")
+        wait_until("it has founded", lambda: first.roster("kv", "put", "k", "v", fails=None).returncode == 0)
+        first.stop()
+        self.form()
+        self.assertEqual(third.roster("kv", "get", "k").stdout.strip(), "v")
+
     def test_a_dead_server_is_replaced_and_comes_back_as_a_stand_by(self):
         first, second, third, new, host = self.hosts
         self.as_host(host, "--disposable")
@@ -96,14 +106,16 @@ class Fleet(BareHosts):
         wait_until("the host has joined", lambda: host.roster("kv", "put", "k", "v", fails=None).returncode == 0, 30)
         before = authority(first)
 
+        third.machine.set_silent(True)
         third.kill()
-        wait_until("it is unhealthy", lambda: not ask(first, "/v1/operator/autopilot/health"))
+        self.assertIsNone(ask(first, "/v1/operator/autopilot/health"))
         self.name(first, second, new)
         self.as_server(new)
         await_voters(first, first, second, new)
         wait_until("it is forgotten", lambda: third.name not in listed(first) and first.roster("status", fails=None).returncode == 0, 45)
 
         self.name(first, second, third, new)
+        third.machine.set_silent(False)
         third.launch()
         wait_until("it is back", lambda: roles(first).get(third.name) == "stand-by", 45)
         self.assertEqual((authority(first), new.roster("kv", "get", "k").stdout.strip()), (before, "v"))
@@ -113,6 +125,7 @@ class Fleet(BareHosts):
         self.form()
         self.as_host(host)
         host.roster("ready", "--synced", "--wait", "30s")
+        host.roster("join", self.token.read_text())
         host.roster("register", "--name", "web", "--port", "80")
         instance = wait_until("it is registered", lambda: ask(first, "/v1/catalog/service/web"))[0]
 
@@ -157,9 +170,10 @@ class Fleet(BareHosts):
 
     def test_bad_options_make_no_token(self):
         host, file = self.hosts[0], str(self.secret)
+        self.token.write_text(host.invite("--secret-file", file))
         for options in (["--secret-file", file, "--server"], ["--secret-file", file, "--hosts", "2"], ["--secret-file", file, "--name", "A b"],
                         ["--secret-file", file, "--address", "a,b"], ["--secret-file", file + "x"], ["--secret-file", ""], ["--name", "web"],
-                        ["--server", "--disposable"]):
+                        ["--server", "--disposable"], ["--secret-file", str(self.token)]):
             self.assertEqual(host.roster("invite", *options, fails=True).stdout, "", options)
 
 
@@ -200,7 +214,8 @@ class ByHand(BareHosts):
         self.assertEqual(authority(second), before)
         second.roster("invite", "revoke", self.token)
         wait_until("the old server knows", lambda: "wipe" in first.roster("status", fails=None).stdout, 45)
-        wait_until("it is forgotten", lambda: first.name not in listed(second) and second.roster("status", fails=None).returncode == 0, 45)
+        wait_until("it is forgotten", lambda: first.name not in listed(second) and second.roster("status", fails=None).returncode == 0)
+        self.assertIn("server replaced", second.roster("journal").stdout)
 
     def test_a_rebuilt_machine_replaces_the_server_with_its_name(self):
         first, second, third, _ = self.hosts
@@ -214,6 +229,10 @@ class ByHand(BareHosts):
 
         self.assertEqual(command.wait(60), 0)
         await_voters(first, first, second, third)
+        before, old = authority(first), re.search("revoke (\\w+)", command.stdout.read())[1]
+        self.assertIn(old, first.refusal("members", "revoke", third.name))
+        first.roster("members", "revoke", old)
+        wait_until("the new one follows", lambda: authority(third) != before and third.roster("ready", "--synced", fails=None).returncode == 0, 60)
 
     def test_removing_the_leader_advises_no_recovery(self):
         first, second, *_ = self.hosts

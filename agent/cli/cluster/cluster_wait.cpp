@@ -42,7 +42,7 @@ void print_ended_tokens(const Console& console, const ApiResult& result) {
                 "\nThe server knew the servers' secret. That secret admits no new server and no "
                 "host any more:\nwrite a new one to cluster.secret_file on all servers, and "
                 "make the host tokens again.\n";
-        return lines;
+        return in.has("Advice") ? lines + "\n" + in.text("Advice") + ".\n" : lines;
     });
     if (const auto* lines = std::get_if<std::string>(&text)) console.out << printable(*lines, "\n");
 }

@@ -20,7 +20,7 @@ inline constexpr const char* new_authority_follows =
     "'roster members' lists the hosts that are late. Save a copy of the new authority with\n"
     "'roster authority save'.\n";
 
-// Names the tokens that the change in this reply has ended.
+// Names the tokens that the change in this reply has ended, and prints its advice.
 void print_ended_tokens(const Console& console, const ApiResult& result);
 
 // Returns `given`, or else a line of standard input: all users can read the arguments of programs, and

@@ -154,8 +154,8 @@ int revoke(const Console& console, const std::string& http_addr, const std::stri
             << "It knew the key that signs the hosts' certificates, so the cluster gets a new "
                "certificate authority:\n"
             << new_authority_follows;
-        print_ended_tokens(console, result);
     }
+    print_ended_tokens(console, result);
     return exit_ok;
 }
 

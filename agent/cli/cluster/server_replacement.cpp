@@ -1,5 +1,5 @@
-// `roster servers replace`. The agent takes the steps; this asks for them, and shows them.
 // Tested by: tests/system/replaced_servers_test.py
+// `roster servers replace`. The agent takes the steps; this asks for them, and shows them.
 #include "agent/base/model/record_json.hpp"
 #include "agent/base/net/duration.hpp"
 #include "agent/cli/api_client.hpp"
@@ -8,6 +8,8 @@
 #include "agent/cli/interrupt_notice.hpp"
 #include "agent/cli/pause.hpp"
 #include "agent/cli/reply.hpp"
+#include "agent/cluster/authority/invitation.hpp"
+#include "agent/cluster/authority/join_token.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <CLI/CLI.hpp>
@@ -36,61 +38,72 @@ struct SwapProgress {
 
 SwapProgress read_swap(const JsonReader& in) { return {in.text("Step"), in.text("RaftID")}; }
 
-// Only root on the new host can make it a server. Returns the exit code.
-int ask_for_consent(const Console& console, const ReplaceOptions& options) {
+// Only root on the new host can make it a server. Returns the token, which has been printed.
+std::variant<std::string, ApiFailure> ask_for_consent(const Console& console,
+                                                      const ReplaceOptions& options) {
     const auto reply = ApiClient(options.http_addr)
                            .put("/v1/roster/cluster/invite?server&for=" + options.wait, {});
-    const auto token = read_object(reply, [](const JsonReader& in) { return in.text("Token"); });
-    if (const auto* failure = std::get_if<ApiFailure>(&token))
-        return complain(console, "servers replace", *failure);
-    console.out << printable(options.successor)
-                << ": not a server yet. Run 'roster join' there as root, and paste this token:\n"
-                << std::get<std::string>(token) << "\n";
-    return exit_ok;
+    auto token = read_object(reply, [](const JsonReader& in) { return in.text("Token"); });
+    if (const auto* const text = std::get_if<std::string>(&token)) {
+        console.err << "No server is named " << printable(options.successor)
+                    << " yet. Run 'roster join' as root on that host, and paste this token:\n";
+        console.out << *text << "\n" << std::flush;
+    }
+    return token;
 }
 
-// Returns the exit code.
-int show_step(const Console& console, const ReplaceOptions& options, const std::string& step) {
-    const auto old = printable(options.old);
-    const auto successor = printable(options.successor);
-    if (step == "awaits_server") return ask_for_consent(console, options);
-    if (step == "catches_up") console.out << successor << ": catching up\n";
-    if (step == "swaps") console.out << old << ": leaving the core\n";
-    if (step == "done")
-        console.out
-            << old << ": replaced by " << successor
-            << "\nWipe the old server's disk: it has the cluster's data, and the key of its "
-               "certificate authority.\nIf you cannot, run 'roster members revoke' for it.\n";
-    return exit_ok;
-}
-
-int replace_server(const Console& console, const ReplaceOptions& options) {
+// Returns the exit code. `token` gets the invitation, if one was needed.
+int follow_swap(const Console& console, const ReplaceOptions& options, std::string& token) {
     constexpr int unavailable = 503;
-    const InterruptNotice notice("servers replace",
-                                 "the replacement may go on: run the command again to finish it");
     const auto give_up = std::chrono::steady_clock::now() + *net::parse_duration(options.wait);
     const auto path =
         "/v1/roster/servers/replace?new=" + coord::percent_encode(options.successor) + "&old=";
     auto old = coord::percent_encode(options.old);
     std::set<std::string> shown;
-    while (std::chrono::steady_clock::now() < give_up) {
+    for (; std::chrono::steady_clock::now() < give_up; pause_for(std::chrono::milliseconds(500))) {
         const auto read = read_object(ApiClient(options.http_addr).put(path + old, {}), read_swap);
-        if (const auto* const swap = std::get_if<SwapProgress>(&read)) {
-            old = coord::percent_encode(swap->raft_id) + "&repeated";
-            const bool is_new = shown.insert(swap->step).second;
-            const int code = is_new ? show_step(console, options, swap->step) : exit_ok;
-            console.out << std::flush;
-            if (code != exit_ok || swap->step == "done") return code;
-        } else if (std::get<ApiFailure>(read).status != unavailable) {
-            return complain(console, "servers replace", std::get<ApiFailure>(read));
+        if (const auto* const failure = std::get_if<ApiFailure>(&read)) {
+            if (failure->status == unavailable) continue;
+            return complain(console, "servers replace", *failure);
         }
-        pause_for(std::chrono::milliseconds(500));
+        const auto& [step, raft_id] = std::get<SwapProgress>(read);
+        old = coord::percent_encode(raft_id) + "&repeated";
+        if (!shown.insert(step).second) continue;
+        if (step == "catches_up") console.err << printable(options.successor) << ": catching up\n";
+        if (step == "swaps") console.err << printable(options.old) << ": leaving the cluster\n";
+        if (step == "awaits_server") {
+            auto invited = ask_for_consent(console, options);
+            if (const auto* const failure = std::get_if<ApiFailure>(&invited))
+                return complain(console, "servers replace", *failure);
+            token = std::get<std::string>(std::move(invited));
+        }
+        if (step != "done") continue;
+        console.out
+            << printable(options.old) << ": replaced by " << printable(options.successor)
+            << "\nWipe the old server's disk: it has the cluster's data, and the key of its "
+               "certificate authority.\nIf you cannot, run 'roster members revoke "
+            << printable(raft_id) << "'.\n";
+        return exit_ok;
     }
     return complain(console,
                     "servers replace",
                     {exit_late,
                      options.old + " has not been replaced within " + options.wait +
                          ": see 'roster servers', and run the same command again"});
+}
+
+int replace_server(const Console& console, const ReplaceOptions& options) {
+    const InterruptNotice notice("servers replace",
+                                 "the replacement may go on: run the command again to finish it");
+    std::string text;
+    const int code = follow_swap(console, options, text);
+    // The new server may have come in another way. If this fails, the invitation soon expires.
+    if (const auto token = authority::parse_token(text); token && code == exit_ok) {
+        const auto id = authority::invitation_id(authority::hash_of(token->secret));
+        static_cast<void>(
+            ApiClient(options.http_addr).send("DELETE", "/v1/roster/cluster/invitations/" + id));
+    }
+    return code;
 }
 
 }  // namespace

@@ -81,7 +81,9 @@ coord::Task<std::string> Admissions::answer(std::string request, std::string fro
         co_return encode(defer_host(many_join));
     Applicant host{asked.value.value_or(JoinRequest()), from};
     auto answer = refuse_host("the request is malformed: " + asked.error);
+    in_line_ += is_of_member ? 0 : 1;
     if (asked.value) answer = co_await judge(host);
+    in_line_ -= is_of_member ? 0 : 1;
     if (is_of_member && !answer.refusal.empty() && !answer.waits)
         answer = co_await name_end(host, std::move(answer));
     if (!answer.refusal.empty() && !answer.waits) {
@@ -151,10 +153,8 @@ coord::Task<Admissions::Admitted> Admissions::admit(Applicant& host) {
     if (!host.request.terms.empty()) co_return co_await admit_by_host_token(host);
     if (!host.request.proof.empty()) co_return co_await admit_server(host);
     const auto own = std::make_shared<coord::Awaited<bool>>(tree_.client.io());
-    ++in_line_;
     if (const auto earlier = std::exchange(last_admission_, own)) co_await earlier->wait();
     auto admitted = co_await admit_invited(host);
-    --in_line_;
     own->set(true);
     co_return admitted;
 }
@@ -254,7 +254,8 @@ coord::Task<Admissions::Admitted> Admissions::admit_by_host_token(Applicant& hos
     if (host.known) co_return co_await enter(host, std::move(listed), std::vector<coord::Op>());
     if (terms->is_disposable) listed.token = terms->name;
     co_await note_host_token(tree_, *terms);
-    co_return co_await enter_invited(host, std::move(listed), std::vector<coord::Op>(), {});
+    const coord::Zxid before_all{};
+    co_return co_await enter_invited(host, std::move(listed), std::vector<coord::Op>(), before_all);
 }
 
 coord::Task<JoinAnswer> Admissions::refuse_used(Invitation invitation) {
@@ -284,7 +285,8 @@ coord::Task<Admissions::Admitted> Admissions::enter_invited(const Applicant& hos
         if (!revoked) continue;
         if (revoked->czxid > made_at && (is_marked || !is_agent))
             co_return refuse_host(not_admitted);
-        also.emplace_back(coord::RemoveOp{tree_.path(revocation)});
+        // Only an operator's invitation opens the name to disposable hosts and servers again.
+        if (host.request.terms.empty()) also.emplace_back(coord::RemoveOp{tree_.path(revocation)});
     }
     // A machine that has lost its name to a new one does not take it back.
     const bool is_back = !host.request.saved_authority.empty();
@@ -292,6 +294,12 @@ coord::Task<Admissions::Admitted> Admissions::enter_invited(const Applicant& hos
     if (is_back) successor.token.clear();
     const bool is_free = co_await free_name(tree_, std::move(successor));
     if (!is_free) co_return defer_host("another machine named " + node + " still has its session");
+    if (is_back) {
+        const auto holder = co_await tree_.client.exists(tree_.path(claim_of(node)));
+        if (holder)
+            co_return refuse_host("a newer machine has taken the name " + node +
+                                  ": stop the old one, or empty its data directory and rename it");
+    }
     if (is_marked) {
         co_await tree_.make_parent("sidecars");
         // Fails with the name's claim if the name is taken.

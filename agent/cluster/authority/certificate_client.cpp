@@ -149,6 +149,8 @@ coord::Task<JoinAnswer> exchange(std::shared_ptr<Exchange> with, JoinRequest req
     with->is_connecting = false;
     if (limit.cancel() == 0 && net::is_ip_address(place.host) && connected.failed())
         connected = coord::failure("no answer");
+    if (connected.failed() && !with->socket.is_open() && !net::is_ip_address(place.host))
+        co_return defer_host(connected.why());  // The name has no address.
     if (connected.failed() || with->is_late) {
         co_return defer_host("cannot reach the cluster at " + with->server + ": " +
                              connected.why() + "; check that TCP port " +

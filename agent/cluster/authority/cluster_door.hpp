@@ -24,6 +24,7 @@ struct ClusterAnswer {
     std::vector<Invitation> invitations = {};  // those listed, or those that a change has ended
     bool waits = false;                        // refused, because no server could judge the request
     bool distrusts_secret = false;  // the change has suspended what cluster.secret_file admits
+    std::string advice = {};
 };
 
 // How far the replacement of a server has come.

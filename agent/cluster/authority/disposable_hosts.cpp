@@ -1,4 +1,5 @@
-// Tested by: tests/agent/cluster/authority/host_token_test.cpp
+// Tested by: tests/system/replaced_servers_test.py
+// Its rules are tested in tests/agent/cluster/authority/host_token_test.cpp.
 #include "agent/cluster/authority/disposable_hosts.hpp"
 
 #include "agent/base/model/service.hpp"

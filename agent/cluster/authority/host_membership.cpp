@@ -86,10 +86,17 @@ void HostMembership::find_credentials() {
 // A server that was known by its address goes by its name once the configuration has one. It needs
 // the authority's key for the new certificate.
 void HostMembership::take_name() {
-    const auto name =
+    auto name =
         peers_.empty() ? own_entry(network_, cluster_, node_) : net::parse_host_port(peers_)->host;
-    const bool is_name = net::is_host(name) && !net::is_ip_address(name);
-    if (!is_name || name == credentials_->address || credentials_->authority.key.empty()) return;
+    bool is_new = net::is_host(name) && !net::is_ip_address(name);
+    // With cluster.voters, the name by which it has gone may now lead to other servers as well.
+    if (name.empty() && cluster_.voters > 0 && !is_known_by_address()) {
+        const auto own =
+            find_named_addresses(network_, credentials_->address, data_dir_ / "address");
+        is_new = !own.empty();
+        if (is_new) name = own.front();
+    }
+    if (!is_new || name == credentials_->address || credentials_->authority.key.empty()) return;
     credentials_ = moved(*credentials_, name);
     is_saved([&] { save_place(directory_, *credentials_); });
 }
@@ -169,7 +176,9 @@ void HostMembership::start(Surroundings surroundings) {
         is_starting_again_ = true;
         restart(std::move(why));
     };
-    core_ = {std::move(surroundings.order), std::move(surroundings.retire)};
+    core_ = {std::move(surroundings.order),
+             std::move(surroundings.retire),
+             std::move(surroundings.note_replaced)};
     list_servers_ = std::move(surroundings.list_servers);
     here_.emplace(ThisHost{io_,
                            network_,
@@ -216,6 +225,23 @@ coord::Task<void> HostMembership::look_after_list() {
     co_await delist_forgotten(admissions_->tree());
     if (core_.order) co_await clear_away_servers(admissions_->tree(), core_);
     co_await admissions_->token_watch().look_at_tokens(admissions_->tree());
+    count_voters();
+}
+
+// A new cluster, and a server that is replaced at its address, lack a voter for a moment.
+void HostMembership::count_voters() {
+    const auto voters = credentials_->servers.size() - credentials_->standbys.size();
+    const auto now = std::chrono::steady_clock::now();
+    if (voters >= cluster_.voters) {
+        lacks_voters_since_.reset();
+        too_few_voters_.clear();
+    } else if (now - *(lacks_voters_since_ = lacks_voters_since_.value_or(now)) >=
+               std::chrono::minutes(1)) {
+        too_few_voters_.raise(fmt::format("the core has fewer voters than cluster.voters asks for, "
+                                          "{} of {}: start another server",
+                                          voters,
+                                          cluster_.voters));
+    }
 }
 
 // This host has no session. The servers may all be new, or may have replaced this one.
@@ -317,6 +343,7 @@ void HostMembership::take_servers(std::vector<std::string> servers,
     credentials_->standbys = std::move(standbys);
     is_saved([&] { save_place(directory_, *credentials_); });
     publish_state();
+    if (admissions_) count_voters();
     if (mover_) mover_->update();
 }
 
@@ -519,20 +546,33 @@ coord::Task<ClusterAnswer> HostMembership::revoke(std::string node) {
     co_await follow_servers();
     auto core = co_await list_servers_();
     auto ended = co_await list_usable_invitations();
+    // An interrupted command has left only the revocation.
+    const auto claim = co_await here_->client.exists(admissions_->tree().path(claim_of(node)));
+    const auto note = co_await here_->client.exists(admissions_->tree().path(revocation_of(node)));
+    const bool was_listed = claim || note;
     auto turn = co_await replacing_.lock();
     const auto done = co_await revoke_host(admissions_->tree(), node, std::move(core), replace);
     turn.reset();
+    const auto replaced = co_await admissions_->tree().list("replaced");
+    const auto* const namesake = replaced ? find_server(*replaced, node) : nullptr;
+    std::string advice;
+    if (namesake != nullptr && was_listed)
+        advice = fmt::format("A server that was replaced had this name too. To revoke that one, "
+                             "run 'roster members revoke {:016x}'",
+                             namesake->host.member);
     if (const auto* refusal = std::get_if<Refusal>(&done))
-        co_return ClusterAnswer{.refusal = refusal->why, .is_unknown = refusal->is_unknown};
-    co_await core_.retire(std::move(node));
+        co_return ClusterAnswer{.refusal = refusal->why + (advice.empty() ? "" : ". " + advice),
+                                .is_unknown = refusal->is_unknown};
+    if (was_listed) co_await core_.retire(std::move(node));
     if (std::get<HostRole>(done) == HostRole::agent) {
         co_await end_replacement(admissions_->tree());  // It may have been the last one to follow.
-        co_return ClusterAnswer();
+        co_return ClusterAnswer{.advice = advice};
     }
     co_await keeper_->follow();
     co_return ClusterAnswer{.restarts = true,
                             .invitations = std::move(ended),
-                            .distrusts_secret = cluster_.voters > 0 || !cluster_.tokens.empty()};
+                            .distrusts_secret = cluster_.voters > 0 || !cluster_.tokens.empty(),
+                            .advice = advice};
 }
 
 coord::Task<ClusterAnswer> HostMembership::replace() {

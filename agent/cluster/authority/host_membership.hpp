@@ -33,6 +33,7 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -56,6 +57,7 @@ public:
         std::function<coord::Task<void>(std::string node)> retire;
         std::function<coord::Task<coord::MembershipAnswer>()> list_servers;  // on a server only
         decltype(ServerOrders::order) order = {};                            // the same
+        decltype(ServerOrders::note) note_replaced = {};
     };
 
     struct Options {
@@ -123,6 +125,7 @@ private:
     void take_servers(std::vector<std::string> servers, std::vector<std::string> standbys);
     void take_answer(const JoinAnswer& answer);
     coord::Task<void> look_after_list();
+    void count_voters();
     coord::Task<void> list_server();
     void publish_state();
 
@@ -154,6 +157,8 @@ private:
     std::string why_restart_;                  // after these changes; empty: no restart is pending
     bool is_starting_again_ = false;
     coord::Fault unused_{"agent.authority", "cluster_not_used", coord::Severity::notice};
+    std::optional<std::chrono::steady_clock::time_point> lacks_voters_since_;
+    coord::Fault too_few_voters_{"agent.authority", "too_few_voters", coord::Severity::problem};
     mutable std::mutex mutex_;  // guards state_
     ClusterState state_;
 };

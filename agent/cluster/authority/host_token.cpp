@@ -1,6 +1,5 @@
 #include "agent/cluster/authority/host_token.hpp"
 
-#include "agent/base/config/cluster.hpp"
 #include "agent/base/net/decimal.hpp"
 #include "agent/cluster/authority/certificates.hpp"
 #include "agent/cluster/authority/join_token.hpp"
@@ -17,7 +16,6 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -79,19 +77,6 @@ std::pair<std::string_view, std::int64_t> family_and_number(std::string_view nam
 }
 
 }  // namespace
-
-std::string format(const TokenTerms& terms) {
-    return fmt::format(
-        "{}:{}:{}", terms.name, terms.is_disposable ? "disposable" : "lasting", terms.until_ms);
-}
-
-std::optional<TokenTerms> parse_terms(std::string_view text) {
-    const TokenTerms terms{std::string(text.substr(0, text.find(':'))),
-                           text.find(":disposable:") != std::string_view::npos,
-                           net::parse_decimal(text.substr(text.rfind(':') + 1)).value_or(0)};
-    const bool is_whole = config::is_token_name(terms.name) && format(terms) == text;
-    return is_whole ? std::optional(terms) : std::nullopt;
-}
 
 bool succeeds(std::string_view name, std::string_view earlier) {
     const auto [family, number] = family_and_number(name);

@@ -12,21 +12,10 @@
 
 #include "agent/cluster/authority/join_token.hpp"
 
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
 namespace agent::authority {
-
-struct TokenTerms {
-    std::string name = "hosts";  // see config::is_token_name()
-    bool is_disposable = false;  // its hosts are
-    std::int64_t until_ms = 0;   // 0: it does not expire
-};
-
-std::string format(const TokenTerms& terms);
-std::optional<TokenTerms> parse_terms(std::string_view text);
 
 // Whether the token with this name is `earlier` or one of its successors: "web.2" succeeds "web".
 bool succeeds(std::string_view name, std::string_view earlier);

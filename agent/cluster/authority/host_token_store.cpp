@@ -1,4 +1,5 @@
-// Tested by: tests/agent/cluster/authority/host_token_test.cpp
+// Tested by: tests/system/replaced_servers_test.py
+// Its rules are tested in tests/agent/cluster/authority/host_token_test.cpp.
 #include "agent/cluster/authority/host_token_store.hpp"
 
 #include "agent/base/model/service.hpp"
@@ -73,6 +74,9 @@ coord::Task<void> note_host_token(const AuthorityTree& tree, TokenTerms terms) {
 
 coord::Task<std::vector<Invitation>> list_host_tokens(const AuthorityTree& tree) {
     std::vector<Invitation> all;
+    if (tree.cluster.tokens.empty()) co_return all;
+    const auto is_distrusted = co_await is_secret_distrusted(tree);
+    if (is_distrusted.value_or(false)) co_return all;
     for (const auto& name : tree.cluster.tokens) {
         const auto is_revoked = co_await is_barred(tree, "token " + name);
         if (is_revoked.value_or(false)) continue;

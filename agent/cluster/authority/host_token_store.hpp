@@ -33,7 +33,7 @@ coord::Task<bool> distrust_secret(const AuthorityTree& tree);
 coord::Task<std::string> refuse_host_token(const AuthorityTree& tree, TokenTerms terms);
 // Records when the token that is in use under this name expires.
 coord::Task<void> note_host_token(const AuthorityTree& tree, TokenTerms terms);
-// Returns those of cluster.tokens that were not revoked, each with its name as its id.
+// Returns those of cluster.tokens that are neither revoked nor suspended, each with its name as its id.
 coord::Task<std::vector<Invitation>> list_host_tokens(const AuthorityTree& tree);
 coord::Task<std::variant<std::monostate, Refusal>> revoke_host_token(const AuthorityTree& tree,
                                                                      std::string name);

@@ -1,12 +1,15 @@
 #include "agent/cluster/authority/join_token.hpp"
 
+#include "agent/base/config/cluster.hpp"
 #include "agent/base/config/config_error.hpp"
 #include "agent/base/config/file.hpp"
 #include "agent/base/config/texts.hpp"
+#include "agent/base/net/decimal.hpp"
 #include "agent/base/net/endpoint.hpp"
-#include "agent/cluster/authority/host_token.hpp"
 #include "coord/base/encoding.hpp"
 #include "coord/base/parsed.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -55,6 +58,19 @@ std::string_view bare_token(std::string_view text) {
 }
 
 }  // namespace
+
+std::string format(const TokenTerms& terms) {
+    return fmt::format(
+        "{}:{}:{}", terms.name, terms.is_disposable ? "disposable" : "lasting", terms.until_ms);
+}
+
+std::optional<TokenTerms> parse_terms(std::string_view text) {
+    const TokenTerms terms{std::string(text.substr(0, text.find(':'))),
+                           text.find(":disposable:") != std::string_view::npos,
+                           net::parse_decimal(text.substr(text.rfind(':') + 1)).value_or(0)};
+    const bool is_whole = config::is_token_name(terms.name) && format(terms) == text;
+    return is_whole ? std::optional(terms) : std::nullopt;
+}
 
 std::string format(const JoinToken& token) {
     std::string bytes{token.terms.empty() ? of_invitation : of_host_token,

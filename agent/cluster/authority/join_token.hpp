@@ -10,6 +10,7 @@
 #include "coord/base/parsed.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -17,6 +18,16 @@
 #include <vector>
 
 namespace agent::authority {
+
+// Of a host token.
+struct TokenTerms {
+    std::string name = "hosts";  // see config::is_token_name()
+    bool is_disposable = false;  // its hosts are
+    std::int64_t until_ms = 0;   // 0: it does not expire
+};
+
+std::string format(const TokenTerms& terms);
+std::optional<TokenTerms> parse_terms(std::string_view text);
 
 struct JoinToken {
     HostRole role = HostRole::agent;

@@ -61,6 +61,20 @@ bool Joining::is_member(const JoinToken& token) const {
            token.authority.starts_with(name.substr(name.find('-') + 1));
 }
 
+// Only the servers can tell for a host token. They admit a key that they know again.
+coord::Task<bool> Joining::is_of_own_cluster(JoinToken token) {
+    const auto server = host_.client.server();
+    if (!credentials_ || credentials_->role != HostRole::agent || server.empty()) co_return false;
+    JoinRequest request{{}, host_.node, make_request(credentials_->key)};
+    request.terms = token.terms;
+    request.saved_authority = key_of(credentials_->authority.certificate);
+    const Proofs proofs{token.secret};
+    const auto port = net::format(net::HostPort{server, client_tls_port});
+    const auto answer =
+        co_await request_certificate(host_.io, port, request.saved_authority, request, proofs);
+    co_return answer.refusal.empty();
+}
+
 // A cluster that does not answer has not turned this host away. An old token may name a server that
 // is gone, so the known ones are asked too.
 coord::Task<bool> Joining::is_turned_away(JoinToken token) {
@@ -86,9 +100,10 @@ coord::Task<ClusterAnswer> Joining::join(std::string text, bool discard) {
     if (!token)
         co_return refuse(
             "the token is incomplete: copy everything that 'roster invite' has printed");
-    if (!token->terms.empty() && credentials_ && credentials_->role == HostRole::agent &&
-        host_.client.state() == coord::SessionState::connected && !discard)
-        co_return ClusterAnswer();
+    if (!token->terms.empty()) {
+        const bool is_own = co_await is_of_own_cluster(*token);
+        if (is_own) co_return ClusterAnswer();
+    }
     // A host that was revoked, or off for too long, gets no session, and joins again.
     if (is_member(*token)) {
         const auto synced = co_await net::within(
@@ -199,6 +214,10 @@ std::string Joining::find_fault(const JoinAnswer& answer, const Attempt& attempt
 
 coord::Task<ClusterAnswer> Joining::join_with(Attempt attempt) {
     const auto& token = attempt.token;
+    // The cluster would list it as a server from its answer on.
+    const auto& place = attempt.own.empty() && credentials_ ? credentials_->address : attempt.own;
+    if (auto why = attempt.is_promotion ? find_port_fault(host_.network, place) : ""; !why.empty())
+        co_return refuse(std::move(why));
     const auto key = attempt.is_promotion ? credentials_->key : key_to_join();
     // The core's data after the restart.
     const auto next_core = host_.data_dir / "coord.new";
@@ -259,13 +278,14 @@ coord::Task<std::string> Joining::find_duty() {
 }
 
 coord::Task<std::string> Joining::find_own_loss() {
-    if (credentials_) {
+    const bool is_connected = host_.client.state() == coord::SessionState::connected;
+    // An agent has no data of its own.
+    if (credentials_ && !is_connected && credentials_->role == HostRole::agent)
+        co_return std::string();
+    if (credentials_ && is_connected) {
         const auto admitted = co_await host_.client.get_children(
             authority_path(credentials_->authority_name()) + "/names");
         if (admitted && admitted->names.size() > 1) co_return has_other_hosts;
-        // An agent has no data of its own.
-        const bool is_connected = host_.client.state() == coord::SessionState::connected;
-        if (!is_connected && credentials_->role == HostRole::agent) co_return std::string();
     }
     co_return co_await find_loss(host_.client, host_.data_dir);
 }

@@ -56,6 +56,7 @@ private:
 
     [[nodiscard]] bool is_member(const JoinToken& token) const;
     [[nodiscard]] std::string key_to_join() const;
+    coord::Task<bool> is_of_own_cluster(JoinToken token);
     coord::Task<bool> is_turned_away(JoinToken token);
     coord::Task<std::string> find_duty();
     coord::Task<std::string> find_own_loss();

@@ -27,28 +27,12 @@
 namespace agent::authority {
 namespace {
 
-using Admitted = std::vector<AdmittedHost>;
 using OrderKind = coord::MembershipOrder::Kind;
 using SwapStep = ServerSwap::Step;
 
 constexpr std::size_t replaced_max = 100;
 
 std::string id_in_core(std::uint64_t member) { return fmt::format("{:016x}", member); }
-
-// Returns the newest server with this name, address or id; null if there is none.
-const AdmittedHost* find_server(const Admitted& all, const std::string& text) {
-    const AdmittedHost* found = nullptr;
-    for (const auto& one : all) {
-        const auto& [node, role, member, addresses] = one.host;
-        const bool is_it = fold_case(node) == fold_case(text) || id_in_core(member) == text ||
-                           addresses.front() == text ||
-                           net::format(net::HostPort{addresses.front(), peer_tls_port}) == text;
-        if (is_it && role == HostRole::server &&
-            (found == nullptr || one.until_ms > found->until_ms))
-            found = &one;
-    }
-    return found;
-}
 
 // Returns null if the server is not a member.
 const coord::ListedServer* find_in_core(const coord::MembershipAnswer& core,
@@ -66,6 +50,8 @@ delist_removed(const AuthorityTree& tree, const ServerOrders& core, AdmittedHost
     const auto done = co_await tree.client.multi(std::move(ops));
     if (!done || done->first_error() != coord::Errc::ok) co_return false;
     coord::logger("agent.authority").warn("replaced server delisted node={}", server.host.node);
+    if (core.note)
+        core.note(server.host.node, server.is_retired ? "by an operator" : "it was dead");
     if (server.is_retired) co_await core.retire(server.host.node);  // It may be running.
     co_return true;
 }
@@ -157,6 +143,20 @@ coord::Task<ServerSwap> take_step(const ServerOrders& core,
 
 }  // namespace
 
+const AdmittedHost* find_server(const std::vector<AdmittedHost>& all, const std::string& text) {
+    const AdmittedHost* found = nullptr;
+    for (const auto& one : all) {
+        const auto& [node, role, member, addresses] = one.host;
+        const bool is_it = fold_case(node) == fold_case(text) || id_in_core(member) == text ||
+                           addresses.front() == text ||
+                           net::format(net::HostPort{addresses.front(), peer_tls_port}) == text;
+        if (is_it && role == HostRole::server &&
+            (found == nullptr || one.until_ms > found->until_ms))
+            found = &one;
+    }
+    return found;
+}
+
 coord::Task<std::vector<coord::Op>> delist_server(const AuthorityTree& tree, AdmittedHost server) {
     co_await tree.make_parent("replaced");
     const auto note = tree.path("replaced/" + server.key);
@@ -216,7 +216,14 @@ coord::Task<ServerSwap> swap_server(const AuthorityTree& tree,
         static_cast<void>(co_await delist_removed(tree, core, std::move(server)));
         co_return ServerSwap{.step = SwapStep::swaps, .member = leaving->host.member};
     }
-    co_return co_await take_step(core, members, *leaving, coming);
+    auto swap = co_await take_step(core, members, *leaving, coming);
+    if (swap.step != SwapStep::done) co_return swap;
+    // The old server's session may last for some more seconds.
+    co_await clear_away(tree, core, members, *leaving);
+    const auto holder = co_await tree.client.exists(tree.path(claim_of(leaving->host.node)));
+    const auto record = co_await tree.client.exists(host_record_of(leaving->host.node));
+    if (record && !holder) swap.step = SwapStep::swaps;
+    co_return swap;
 }
 
 }  // namespace agent::authority

@@ -22,7 +22,11 @@ struct ServerOrders {
     std::function<coord::Task<coord::MembershipAnswer>(coord::MembershipOrder)> order;
     // Removes the instances of a host from all answers.
     std::function<coord::Task<void>(std::string node)> retire;
+    std::function<void(std::string node, std::string why)> note = {};  // in the journal
 };
+
+// Returns the newest server with this name, address or id; null if there is none.
+const AdmittedHost* find_server(const std::vector<AdmittedHost>& all, const std::string& text);
 
 // Returns the operations that move this server from the list to `replaced`.
 coord::Task<std::vector<coord::Op>> delist_server(const AuthorityTree& tree, AdmittedHost server);

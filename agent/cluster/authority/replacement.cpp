@@ -30,7 +30,7 @@ begin_replacement(const AuthorityTree& tree, MakeAuthority replace, std::string 
         if (one.key == revoked || (is_agent && !revoked.empty())) continue;
         if (tree.credentials.authority.former && one.authority != authority) {
             const bool is_forgotten = co_await tree.is_forgotten(one);
-            if (is_agent && is_forgotten) continue;
+            if (is_forgotten) continue;
             const std::string way_out = is_agent ? "revoke" : "remove and revoke";
             co_return Refusal{
                 "the cluster's certificate authority is already being replaced, and " +
@@ -84,8 +84,7 @@ coord::Task<void> end_replacement(const AuthorityTree& tree) {
         if (listed == nullptr && !std::get<Refusal>(host).is_unknown) co_return;
         if (listed == nullptr || listed->authority == current.key) continue;
         const bool is_forgotten = co_await tree.is_forgotten(*listed);
-        const bool is_awaited = listed->host.role == HostRole::server || !is_forgotten;
-        if (is_awaited && tree.clock_ms() < change.until_ms) co_return;
+        if (!is_forgotten && tree.clock_ms() < change.until_ms) co_return;
         given_up.push_back(*listed);
     }
     for (const auto& listed : given_up)

@@ -3,6 +3,7 @@
 #include "agent/base/model/service.hpp"
 #include "agent/cluster/authority/host_token_store.hpp"
 #include "agent/cluster/authority/invitation_store.hpp"
+#include "agent/cluster/authority/replaced_servers.hpp"
 #include "coord/base/async.hpp"
 #include "coord/base/fallible.hpp"
 #include "coord/base/path_component.hpp"
@@ -21,10 +22,6 @@
 
 namespace agent::authority {
 namespace {
-
-std::string revocation_of(const std::string& node) {
-    return "revoked/" + escape_component("host " + fold_case(node));
-}
 
 // Whether the revocation with this name also counts for the shared secret, which never expires.
 bool bars_secret(std::string_view revocation, const config::ClusterConfig& cluster) {
@@ -89,7 +86,7 @@ coord::Task<coord::Fallible> make_room_to_revoke(const AuthorityTree& tree, Cert
         const auto done = co_await tree.client.multi(std::move(some));
         if (!done || done->first_error() != coord::Errc::ok) co_return coord::failure(no_answer);
     }
-    if (fits(left)) co_return coord::Fallible();
+    if (fits(left) || host.role == HostRole::server) co_return coord::Fallible();
     auto why = fmt::format("the cluster cannot block more than {} revoked names", revocations_max);
     if (has_invitation) {
         why +=
@@ -108,14 +105,20 @@ coord::Task<bool> note_revoked(const AuthorityTree& tree, AdmittedHost listed) {
         std::vector<coord::Op> ops{create_for_servers(tree.path(znode), content)};
         const auto made = co_await tree.client.multi(std::move(ops));
         if (!made) co_return false;
-        if (made->first_error() != coord::Errc::ok &&
-            made->first_error() != coord::Errc::node_exists)
+        if (made->first_error() == coord::Errc::node_exists && !content.empty())
+            static_cast<void>(co_await tree.client.set_data(tree.path(znode), content));
+        else if (made->first_error() != coord::Errc::ok &&
+                 made->first_error() != coord::Errc::node_exists)
             co_return false;
     }
     co_return true;
 }
 
 }  // namespace
+
+std::string revocation_of(const std::string& node) {
+    return "revoked/" + escape_component("host " + fold_case(node));
+}
 
 std::vector<std::string> revocations_of(const CertifiedHost& host) {
     std::vector<std::string> all{revocation_of(host.node)};
@@ -135,16 +138,22 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
                                                          coord::MembershipAnswer core,
                                                          MakeAuthority replace) {
     auto found = co_await tree.find(node);
-    auto replaced = co_await tree.list("replaced");
-    if (!replaced) co_return Refusal{no_answer};
-    std::erase_if(*replaced,
-                  [&](const auto& one) { return fold_case(one.host.node) != fold_case(node); });
-    std::vector<coord::Op> ops;
-    for (const auto& one : *replaced)
-        ops.emplace_back(coord::RemoveOp{tree.path("replaced/" + one.key)});
     const bool is_listed = std::holds_alternative<AdmittedHost>(found);
-    if (!is_listed && std::get<Refusal>(found).is_unknown && !replaced->empty())
-        found = replaced->front();  // It still knows the authority's key.
+    std::vector<coord::Op> ops;
+    bool bars_name = true;
+    if (!is_listed && std::get<Refusal>(found).is_unknown) {
+        const auto replaced = co_await tree.list("replaced");
+        if (!replaced) co_return Refusal{no_answer};
+        const auto noted = co_await tree.client.get_data(tree.path(revocation_of(node)));
+        const auto* const former = find_server(*replaced, node);
+        // A repeated command for a later host of that name does not mean the server.
+        if (former != nullptr && (!noted || noted->data == former->key)) {
+            const auto holder = co_await tree.client.exists(tree.path(claim_of(former->host.node)));
+            bars_name = !holder;
+            ops.emplace_back(coord::RemoveOp{tree.path("replaced/" + former->key)});
+            found = *former;  // It still knows the authority's key.
+        }
+    }
     if (const auto* refusal = std::get_if<Refusal>(&found)) {
         if (!refusal->is_unknown) co_return *refusal;
         const auto noted = co_await tree.client.exists(tree.path(revocation_of(node)));
@@ -175,7 +184,8 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
     }
     auto next = co_await begin_replacement(tree, std::move(replace), host.key);
     if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
-    const bool is_noted = co_await note_revoked(tree, host);
+    bool is_noted = true;
+    if (bars_name) is_noted = co_await note_revoked(tree, host);
     if (!is_noted) co_return Refusal{no_answer};
     const bool is_distrusted = co_await distrust_secret(tree);
     if (!is_distrusted)

@@ -20,6 +20,8 @@ namespace agent::authority {
 
 inline constexpr std::size_t revocations_max = 10'000;  // znodes below `revoked`
 
+// Returns the znode that says that a host with this name was revoked.
+std::string revocation_of(const std::string& node);
 // Returns the znodes that keep out a host that joins by itself. The shared secret admits by an
 // address.
 std::vector<std::string> revocations_of(const CertifiedHost& host);

@@ -50,6 +50,10 @@ coord::Parsed<std::string> read_secret(const std::filesystem::path& file) {
     auto read = read_credential(file);
     if (!read.value) return read;
     const auto& secret = *read.value;
+    const auto token = parse_token(secret.substr(0, secret.find('\n')));
+    if (token && !token->terms.empty())
+        return {std::nullopt,
+                file.string() + ": it has a token for hosts, not the servers' secret"};
     if (secret.size() >= bytes_min &&
         std::set<char>(secret.begin(), secret.end()).size() >= different_min)
         return read;

@@ -74,11 +74,13 @@ coord::Task<void> TokenWatch::look_at_tokens(const AuthorityTree& tree) {
     for (const auto& token : tokens) {
         const auto end = warn_of_end(token, tree.clock_ms());
         if (end.empty()) continue;
-        co_return token_ending_.raise(
-            fmt::format("new hosts will soon be refused, because the token {0} {1}: give them "
-                        "another token, and then run 'roster invite revoke {0}'",
-                        token.id,
-                        end));
+        const auto then =
+            token.hosts == 0 ? "" : ", and then run 'roster invite revoke " + token.id + "'";
+        co_return token_ending_.raise(fmt::format(
+            "new hosts will soon be refused, because the token {} {}: give them another token{}",
+            token.id,
+            end,
+            then));
     }
     token_ending_.clear();
 }

@@ -189,8 +189,8 @@ TEST_F(ValidateCommand, the_packaged_configuration_is_right_also_when_uncommente
         const bool is_prose = line.starts_with("# ") && !line.starts_with("#  ");
         if (line.starts_with("#node_id")) continue;  // Its default is no value it may be given.
         // They exclude coord.peer_listen.
-        if (line.starts_with("#secret_file = \"/etc/roster/secret") ||
-            line.starts_with("#token_file"))
+        if (line.starts_with("#secret_file = \"/etc/roster/secret") || line.starts_with("#token") ||
+            line.starts_with("#voters") || line.starts_with("#replace_after"))
             continue;
         if (!is_prose) text += (line.starts_with("#") ? line.substr(1) : line) + "\n";
     }
