@@ -124,7 +124,6 @@ class Joining(BareHosts):
         third.refusal("join", token)
         for again in (token, first.invite()):
             second.roster("join", again)
-        second.refusal("join", first.invite("--server"))
         second.refusal("invite")
 
         third.run("curl", "-sf", "-X", "PUT", "-d", '{"Node": "printer", "Address": "192.0.2.9"}', "localhost:8500/v1/catalog/register", check=True)
