@@ -55,6 +55,7 @@ class Host:
         self.folder.mkdir(mode=0o700)
         self.address = next(site.addresses)
         self.is_on, self.is_frozen, self.clock_error, self.free_bytes = True, False, 0, DISK
+        self.names: dict[str, list[str]] = {}  # the addresses that its resolver answers with
         self.agent: Process | None = None
         self.is_paused = False  # its agent
         self.has_ended_itself = False  # its agent, without a reason
@@ -91,7 +92,7 @@ class Host:
     def apply(self) -> None:
         """Tells the simulator what has changed."""
         self.world.simulator.call("host", host=self.name, address=self.address, is_on=self.is_on, is_frozen=self.is_frozen,
-                                  clock_error=self.clock_error + self.site.clock_error, free_bytes=self.free_bytes)
+                                  clock_error=self.clock_error + self.site.clock_error, free_bytes=self.free_bytes, names=self.names)
         for instance in self.instances:
             instance.apply()
         for _, port, listener in self.quiet_services:

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace simulation {
 
@@ -32,7 +33,8 @@ struct Host {
     std::uint64_t free_bytes = disk_bytes;
     std::uint64_t tcp_timeouts = 0;
     std::uint16_t last_port = 0;
-    std::map<std::uint64_t, Socket*> sockets = {};  // the open ones, by number
+    std::map<std::string, std::vector<std::string>> names = {};  // what its resolver answers
+    std::map<std::uint64_t, Socket*> sockets = {};               // the open ones, by number
     // The table of virtual addresses; none until the hook is attached.
     std::optional<std::map<Ipv4, agent::connections::Redirection>> redirections = {};
     // The peers of connections that have failed to open; none while no agent listens.

@@ -119,7 +119,7 @@ REPLACE(int, getifaddrs, (::ifaddrs * *list)) {
 
 REPLACE(void, freeifaddrs, (Interfaces * list)) { delete list; }
 
-// Hosts have no resolver.
+// A host knows only the names that the driver has given it. glibc frees a list entry by entry.
 REPLACE(int,
         getaddrinfo,
         (const char* name, const char* port, const ::addrinfo* given, ::addrinfo** found)) {
@@ -127,7 +127,15 @@ REPLACE(int,
     hints.ai_family = AF_INET;
     hints.ai_flags = (hints.ai_flags & AI_PASSIVE) | AI_NUMERICHOST | AI_NUMERICSERV;
     const bool is_local = name != nullptr && std::string_view(name) == "localhost";
-    return REAL(getaddrinfo)(is_local ? "127.0.0.1" : name, port, &hints, found);
+    const auto* const process = running_process();
+    if (name == nullptr || process == nullptr || !process->host.names.contains(name))
+        return REAL(getaddrinfo)(is_local ? "127.0.0.1" : name, port, &hints, found);
+    *found = nullptr;
+    auto** end = found;
+    for (const auto& address : process->host.names.at(name))
+        if (REAL(getaddrinfo)(address.c_str(), port, &hints, end) == 0)
+            while (*end != nullptr) end = &(*end)->ai_next;
+    return *found == nullptr ? EAI_NONAME : 0;
 }
 
 // ---- files

@@ -69,6 +69,7 @@ void set_host(const Arguments& in) {
     host.is_frozen = in.get<bool>("is_frozen");
     host.clock_error = std::chrono::seconds(in.get<std::int64_t>("clock_error"));
     host.free_bytes = in.get<std::uint64_t>("free_bytes");
+    host.names = in.get<decltype(host.names)>("names");
     resume_threads();
 }
 
