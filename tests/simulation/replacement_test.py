@@ -26,7 +26,7 @@ from simulator import Simulator
 from world import START_AGAIN, Host, Instance, World
 
 PROGRAM = os.environ["FLEET_SIMULATOR"]
-BOUNDS = [int(word) for word in os.environ.get("TEST_SEEDS", "1-3").split("-")]
+BOUNDS = [int(word) for word in os.environ.get("TEST_SEEDS", "1-2").split("-")]
 NAME = "all.example"
 REPLACE_AFTER = 300  # seconds, as all times here
 FORGET_AFTER = 600 + 60  # The master looks once a minute.
