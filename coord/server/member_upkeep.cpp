@@ -139,23 +139,27 @@ std::vector<Member> MemberUpkeep::newcomers() const {
     return servers;
 }
 
+// MemberSwaps judges the plans of its own.
+bool MemberUpkeep::is_over(MemberId id, const MemberPlan& plan) const {
+    if (plan.is_leaving() || plan.has_left()) return false;
+    const auto members = around_.members();
+    const auto* const known = find_member(members, id);
+    if (known == nullptr) return plan.address.empty() || is_address_taken(members, plan.address);
+    const auto voters = voters_among(members);
+    const bool has_enough = voters >= voters_wanted();
+    if (known->member.role == MemberRole::voter || plan.goal == Goal::standby) return true;
+    if (plan.goal == Goal::voter)
+        return around_.healing.voters > 0 && has_enough && voters % 2 == 1;
+    return plan.goal == Goal::invited && has_enough;
+}
+
 // Drops the plans that are fulfilled or void, and adds those for the next steps. A single voter
 // always gets more voters, because losing it would be the end of the cluster.
 MemberPlans MemberUpkeep::revise(MemberPlans plans, const std::optional<Loss>& loss) const {
     const auto members = around_.members();
     const auto voters = voters_among(members);
     const bool wants_voters = voters < voters_wanted();
-    const bool is_complete = around_.healing.voters > 0 && !wants_voters && voters % 2 == 1;
-    std::erase_if(plans, [&](const auto& entry) {
-        const auto& [id, plan] = entry;
-        if (plan.is_leaving() || plan.has_left()) return false;
-        const auto* const known = find_member(members, id);
-        if (known == nullptr)
-            return plan.address.empty() || is_address_taken(members, plan.address);
-        return known->member.role == MemberRole::voter || plan.goal == Goal::standby ||
-               (plan.goal == Goal::invited && !wants_voters) ||
-               (plan.goal == Goal::voter && is_complete);
-    });
+    std::erase_if(plans, [&](const auto& entry) { return is_over(entry.first, entry.second); });
     for (const auto& [member, connected, match, is_full] : members) {
         const auto plan = plans.find(member.id);
         if (plan != plans.end() && plan->second.is_leaving()) continue;

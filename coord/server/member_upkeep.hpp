@@ -67,6 +67,7 @@ private:
     [[nodiscard]] std::optional<Loss> settled_loss(Time now);
     [[nodiscard]] std::vector<Loss> losses() const;
     [[nodiscard]] std::vector<Member> newcomers() const;
+    [[nodiscard]] bool is_over(MemberId id, const MemberPlan& plan) const;
     [[nodiscard]] MemberPlans revise(MemberPlans plans, const std::optional<Loss>& loss) const;
     void remove_lost(const Loss& loss, Time now);
     [[nodiscard]] std::optional<MembershipOrder> next_addition(const MemberPlans& plans) const;

@@ -249,7 +249,15 @@ MemberOrders::Surroundings Server::Parts::order_surroundings() {
             [this] { return node.cluster() ? number(node.cluster()->id) : 0; },
             [this] { return node.last(); },
             [this] { return node.members(); },
-            [this] { return links ? links->waiting() : std::vector<Member>(); },
+            [this] {
+                auto waiting = links ? links->waiting() : std::vector<Member>();
+                if (waiting.empty()) return waiting;
+                const auto plans = parse_plans(processor.state().members());
+                std::erase_if(waiting, [&](const Member& one) {  // It is to be wiped, not added.
+                    return plans.contains(one.id) && plans.at(one.id).has_left();
+                });
+                return waiting;
+            },
             [this] { return links ? links->state() : std::string(); },
             [this](const MemberChange& change, std::function<void(Result<void>)> done) {
                 node.change_members(change, [this, done = std::move(done)](Result<void> changed) {

@@ -125,7 +125,8 @@ class Fleet(BareHosts):
         self.form()
         self.as_host(host)
         host.roster("ready", "--synced", "--wait", "30s")
-        host.roster("join", self.token.read_text())
+        for member in (host, first):
+            member.roster("join", self.token.read_text())
         host.roster("register", "--name", "web", "--port", "80")
         instance = wait_until("it is registered", lambda: ask(first, "/v1/catalog/service/web"))[0]
 
@@ -215,6 +216,7 @@ class ByHand(BareHosts):
         second.roster("invite", "revoke", self.token)
         wait_until("the old server knows", lambda: "wipe" in first.roster("status", fails=None).stdout, 45)
         wait_until("it is forgotten", lambda: first.name not in listed(second) and second.roster("status", fails=None).returncode == 0)
+        self.assertEqual(ask(second, "/v1/operator/raft/configuration")["Waiting"], [])
         self.assertIn("server replaced", second.roster("journal").stdout)
 
     def test_a_rebuilt_machine_replaces_the_server_with_its_name(self):

@@ -81,15 +81,18 @@ coord::Task<ClusterAnswer> AutoJoin::attempt() {
         co_return defer("set cluster.secret_file (ROSTER_CLUSTER_SECRET_FILE) on a server, or "
                         "cluster.token_file (ROSTER_CLUSTER_TOKEN_FILE), or use 'roster join'");
     if (host_.has_core && !is_member_) co_return co_await give_up_core();
+    std::string unresolved;
     if (!cluster.secret_file.empty()) {
         auto place = co_await find_place();
         if (!place.entry.empty()) co_return co_await join_or_found(std::move(place));
+        unresolved = place.unresolved;
     }
     if (!cluster.token_file.empty() && !is_member_) co_return co_await use_tokens();
     auto answer = defer(fmt::format("no entry of cluster.servers ({}) is this host's name, {}, or "
                                     "resolves to one of its addresses",
                                     fmt::join(cluster.servers, ", "),
                                     host_.node));
+    if (!unresolved.empty()) answer.refusal += ": " + unresolved;
     answer.is_unknown = true;
     co_return answer;
 }

@@ -24,6 +24,10 @@ constexpr std::chrono::seconds looks_often_every = 30s;
 constexpr std::chrono::seconds between_servers = 5s;
 constexpr std::chrono::hours authority_expires_soon{24 * 365};
 
+void add_once(std::vector<std::string>& to, const std::string& server, const std::string& except) {
+    if (server != except && std::ranges::count(to, server) == 0) to.push_back(server);
+}
+
 }  // namespace
 
 std::chrono::seconds turn_of(std::string_view address, std::vector<std::string> servers) {
@@ -203,12 +207,10 @@ coord::Task<void> CertificateKeeper::renew() {
 
 coord::Task<JoinAnswer> CertificateKeeper::ask_servers() {
     ++rounds_;
+    const auto own = net::format(net::HostPort{credentials_.address, client_tls_port});
+    const auto itself = credentials_.authority.key.empty() ? std::string() : own;
     std::vector<std::string> servers;
-    const auto add = [&](const std::string& server) {
-        const auto own = net::format(net::HostPort{credentials_.address, client_tls_port});
-        const bool is_own = server == own && !credentials_.authority.key.empty();
-        if (!is_own && std::ranges::count(servers, server) == 0) servers.push_back(server);
-    };
+    const auto add = [&](const std::string& server) { add_once(servers, server, itself); };
     for (const auto& host : rank_servers(node_, fleet_of(credentials_)))
         add(net::format(net::HostPort{host, client_tls_port}));
     const auto known = servers.size();

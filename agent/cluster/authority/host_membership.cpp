@@ -237,10 +237,11 @@ void HostMembership::count_voters() {
         too_few_voters_.clear();
     } else if (now - *(lacks_voters_since_ = lacks_voters_since_.value_or(now)) >=
                std::chrono::minutes(1)) {
-        too_few_voters_.raise(fmt::format("the core has fewer voters than cluster.voters asks for, "
-                                          "{} of {}: start another server",
-                                          voters,
-                                          cluster_.voters));
+        too_few_voters_.raise(
+            fmt::format("the core has fewer voters than cluster.voters asks for, {} of {}: start "
+                        "another server, or correct the setting on this host",
+                        voters,
+                        cluster_.voters));
     }
 }
 

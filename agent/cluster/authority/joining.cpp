@@ -7,8 +7,10 @@
 #include "agent/cluster/authority/certificate_client.hpp"
 #include "agent/cluster/authority/cluster_config.hpp"
 #include "agent/cluster/authority/former_core.hpp"
+#include "agent/cluster/authority/host_token.hpp"
 #include "agent/cluster/authority/join_messages.hpp"
 #include "agent/cluster/authority/own_address.hpp"
+#include "agent/cluster/authority/shared_secret.hpp"
 #include "coord/base/awaited.hpp"
 #include "coord/base/file.hpp"
 #include "coord/base/log.hpp"
@@ -64,7 +66,11 @@ bool Joining::is_member(const JoinToken& token) const {
 // Only the servers can tell for a host token. They admit a key that they know again.
 coord::Task<bool> Joining::is_of_own_cluster(JoinToken token) {
     const auto server = host_.client.server();
-    if (!credentials_ || credentials_->role != HostRole::agent || server.empty()) co_return false;
+    if (credentials_ && credentials_->role == HostRole::server) {
+        const auto secret = read_secret(host_.cluster.secret_file).value;
+        co_return secret&& signer_of(*secret) == token.authority;
+    }
+    if (!credentials_ || server.empty()) co_return false;
     JoinRequest request{{}, host_.node, make_request(credentials_->key)};
     request.terms = token.terms;
     request.saved_authority = key_of(credentials_->authority.certificate);
@@ -160,23 +166,29 @@ coord::Task<ClusterAnswer> Joining::join_alone(Attempt attempt) {
     co_return answer;
 }
 
+// Returns the servers of the token, and then those of cluster.servers.
+coord::Task<std::vector<std::string>> Joining::list_servers(Attempt attempt) {
+    std::vector<std::string> servers;
+    std::vector<std::string> names;
+    for (const auto& server : servers_of(attempt.token)) {
+        const auto place = net::parse_host_port(server).value_or(net::HostPort());
+        if (place.port == client_tls_port && !net::is_ip_address(place.host))
+            names.push_back(place.host);
+        else
+            servers.push_back(server);
+    }
+    std::ranges::remove_copy(host_.cluster.servers, std::back_inserter(names), attempt.own);
+    const auto named = co_await find_join_ports(host_.io, std::move(names));
+    for (const auto& server : named)
+        if (std::ranges::count(servers, server) == 0) servers.push_back(server);
+    co_return servers;
+}
+
 // Returns the first certificate, or else the refusal that says most.
 coord::Task<JoinAnswer> Joining::ask_servers(Attempt attempt, JoinRequest request) {
     const auto& token = attempt.token;
     auto servers = attempt.servers;
-    if (attempt.shared_secret.empty()) {
-        std::vector<std::string> names;
-        for (const auto& server : servers_of(token)) {
-            const auto place = net::parse_host_port(server).value_or(net::HostPort());
-            const bool is_name = place.port == client_tls_port && !net::is_ip_address(place.host);
-            if (!server.empty())
-                (is_name ? names : servers).push_back(is_name ? place.host : server);
-        }
-        std::ranges::remove_copy(host_.cluster.servers, std::back_inserter(names), attempt.own);
-        const auto named = co_await find_join_ports(host_.io, std::move(names));
-        for (const auto& server : named)
-            if (std::ranges::count(servers, server) == 0) servers.push_back(server);
-    }
+    if (attempt.shared_secret.empty()) servers = co_await list_servers(attempt);
     const bool is_host_token = !token.terms.empty();
     const auto proofs =
         is_host_token ? Proofs{token.secret, token.authority} : Proofs{attempt.shared_secret};

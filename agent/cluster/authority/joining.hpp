@@ -62,6 +62,7 @@ private:
     coord::Task<std::string> find_own_loss();
     coord::Task<ClusterAnswer> join_alone(Attempt attempt);
     coord::Task<ClusterAnswer> join_with(Attempt attempt);
+    coord::Task<std::vector<std::string>> list_servers(Attempt attempt);
     coord::Task<JoinAnswer> ask_servers(Attempt attempt, JoinRequest request);
     [[nodiscard]] std::string find_fault(const JoinAnswer& answer, const Attempt& attempt) const;
 

@@ -121,7 +121,7 @@ coord::Task<ServerSwap> take_step(const ServerOrders& core,
     if (successor == &old && leaving != nullptr) {  // The name must be free for the new machine.
         if (leaving->connected)
             co_return ServerSwap{old.host.node +
-                                 " is running: stop it first, or name another host"};
+                                 " is still connected: stop it, wait a few seconds, and try again"};
         swap.step = SwapStep::swaps;
         const coord::MembershipOrder removal{OrderKind::remove, old.host.member, {}};
         const auto answer = co_await core.order(removal);

@@ -35,8 +35,9 @@ begin_replacement(const AuthorityTree& tree, MakeAuthority replace, std::string 
             co_return Refusal{
                 "the cluster's certificate authority is already being replaced, and " +
                 one.host.node +
-                " has not adopted the new one: start it, make room on its disk, or " + way_out +
-                " it first"};
+                " has not adopted the new one yet: wait a minute. If that does not help, start it, "
+                "make room on its disk, or " +
+                way_out + " it first"};
         }
         if (!is_agent) servers.push_back(one.key);
     }

@@ -114,6 +114,36 @@ coord::Task<bool> note_revoked(const AuthorityTree& tree, AdmittedHost listed) {
     co_return true;
 }
 
+// `is_listed` is false for a server that has been replaced. Another host may have its name by now.
+coord::Task<std::variant<HostRole, Refusal>> revoke_server(const AuthorityTree& tree,
+                                                           AdmittedHost server,
+                                                           bool is_listed,
+                                                           MakeAuthority replace) {
+    auto next = co_await begin_replacement(tree, std::move(replace), server.key);
+    if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
+    const auto holder = co_await tree.client.exists(tree.path(claim_of(server.host.node)));
+    if (is_listed || !holder) {
+        const bool is_noted = co_await note_revoked(tree, server);
+        if (!is_noted) co_return Refusal{no_answer};
+    }
+    const bool is_distrusted = co_await distrust_secret(tree);
+    if (!is_distrusted)
+        co_return Refusal{"the servers' secret cannot be marked as distrusted: check that this "
+                          "server can read cluster.secret_file, and try again"};
+    std::vector<coord::Op> ops{std::get<coord::Op>(std::move(next))};
+    co_await forget_tokens(tree);  // A repeated command cannot tell that the host was a server.
+    std::variant<HostRole, Refusal> done = HostRole::server;
+    if (is_listed) {
+        done = co_await tree.remove(server, std::move(ops));
+    } else {
+        ops.emplace_back(coord::RemoveOp{tree.path("replaced/" + server.key)});
+        const auto made = co_await tree.client.multi(std::move(ops));
+        if (!made || made->first_error() != coord::Errc::ok) done = Refusal{no_answer};
+    }
+    if (std::holds_alternative<HostRole>(done)) co_await forget_tokens(tree);
+    co_return done;
+}
+
 }  // namespace
 
 std::string revocation_of(const std::string& node) {
@@ -139,27 +169,17 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
                                                          MakeAuthority replace) {
     auto found = co_await tree.find(node);
     const bool is_listed = std::holds_alternative<AdmittedHost>(found);
-    std::vector<coord::Op> ops;
-    bool bars_name = true;
-    if (!is_listed && std::get<Refusal>(found).is_unknown) {
+    if (!is_listed) {
+        if (!std::get<Refusal>(found).is_unknown) co_return std::get<Refusal>(found);
         const auto replaced = co_await tree.list("replaced");
-        if (!replaced) co_return Refusal{no_answer};
         const auto noted = co_await tree.client.get_data(tree.path(revocation_of(node)));
+        if (!replaced || (!noted && noted.error() != coord::Errc::no_node))
+            co_return Refusal{no_answer};
         const auto* const former = find_server(*replaced, node);
-        // A repeated command for a later host of that name does not mean the server.
-        if (former != nullptr && (!noted || noted->data == former->key)) {
-            const auto holder = co_await tree.client.exists(tree.path(claim_of(former->host.node)));
-            bars_name = !holder;
-            ops.emplace_back(coord::RemoveOp{tree.path("replaced/" + former->key)});
-            found = *former;  // It still knows the authority's key.
-        }
-    }
-    if (const auto* refusal = std::get_if<Refusal>(&found)) {
-        if (!refusal->is_unknown) co_return *refusal;
-        const auto noted = co_await tree.client.exists(tree.path(revocation_of(node)));
-        if (noted) co_return HostRole::agent;
-        if (noted.error() != coord::Errc::no_node) co_return Refusal{no_answer};
-        co_return *refusal;
+        // A repeated command for a later host of that name does not mean the replaced server.
+        if (noted && (former == nullptr || noted->data != former->key)) co_return HostRole::agent;
+        if (former == nullptr) co_return std::get<Refusal>(found);
+        found = *former;  // It still knows the authority's key.
     }
     const auto& host = std::get<AdmittedHost>(found);
     const auto room = co_await make_room_to_revoke(tree, host.host);
@@ -167,7 +187,7 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
     if (host.host.role == HostRole::agent) {
         const bool is_noted = co_await note_revoked(tree, host);
         if (!is_noted) co_return Refusal{no_answer};
-        co_return co_await tree.remove(host, std::move(ops));
+        co_return co_await tree.remove(host, std::vector<coord::Op>());
     }
     if (host.key == key_of(tree.credentials.certificate))
         co_return Refusal{"this is " + node + " itself: run the command on another server"};
@@ -182,26 +202,7 @@ coord::Task<std::variant<HostRole, Refusal>> revoke_host(const AuthorityTree& tr
             node,
             host.host.member)};
     }
-    auto next = co_await begin_replacement(tree, std::move(replace), host.key);
-    if (const auto* refusal = std::get_if<Refusal>(&next)) co_return *refusal;
-    bool is_noted = true;
-    if (bars_name) is_noted = co_await note_revoked(tree, host);
-    if (!is_noted) co_return Refusal{no_answer};
-    const bool is_distrusted = co_await distrust_secret(tree);
-    if (!is_distrusted)
-        co_return Refusal{"the servers' secret cannot be marked as distrusted: check that this "
-                          "server can read cluster.secret_file, and try again"};
-    ops.push_back(std::get<coord::Op>(std::move(next)));
-    co_await forget_tokens(tree);  // A repeated command cannot tell that the host was a server.
-    std::variant<HostRole, Refusal> done = HostRole::server;
-    if (is_listed) {
-        done = co_await tree.remove(host, std::move(ops));
-    } else {
-        const auto made = co_await tree.client.multi(std::move(ops));
-        if (!made || made->first_error() != coord::Errc::ok) done = Refusal{no_answer};
-    }
-    if (std::holds_alternative<HostRole>(done)) co_await forget_tokens(tree);
-    co_return done;
+    co_return co_await revoke_server(tree, host, is_listed, std::move(replace));
 }
 
 }  // namespace agent::authority

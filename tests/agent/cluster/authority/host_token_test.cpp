@@ -20,6 +20,7 @@
 #include <chrono>
 #include <fstream>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -102,7 +103,8 @@ struct HostTokenAdmissions : AdmittingCore {
 
     std::string secret = servers_secret;
     const MakeAuthority next_authority = [this](auto servers) {
-        credentials.authority = replace_authority(credentials.authority, servers, now_ms);
+        credentials.authority =
+            replace_authority(credentials.authority, std::move(servers), now_ms);
         return credentials.authority;
     };
 };
@@ -158,6 +160,8 @@ TEST_F(HostTokenAdmissions, no_name_passes_from_a_server_or_from_a_revoked_or_la
 
     for (const auto* node : {"first", "revoked", "lasting"})
         EXPECT_FALSE(joins({"web", true}, node)) << node;
+    ASSERT_TRUE(joins({"web", false}, "revoked") && revoke("revoked"));
+    EXPECT_FALSE(joins({"web", true}, "revoked"));
 }
 
 TEST_F(HostTokenAdmissions, a_forgotten_host_is_delisted_later_if_it_is_drained) {
