@@ -68,7 +68,7 @@ coord::Task<bool> Joining::is_of_own_cluster(JoinToken token) {
     const auto server = host_.client.server();
     if (credentials_ && credentials_->role == HostRole::server) {
         const auto secret = read_secret(host_.cluster.secret_file).value;
-        co_return secret&& signer_of(*secret) == token.authority;
+        co_return secret.has_value() && signer_of(*secret) == token.authority;
     }
     if (!credentials_ || server.empty()) co_return false;
     JoinRequest request{{}, host_.node, make_request(credentials_->key)};
