@@ -1,5 +1,5 @@
 #pragma once
-// What the cluster knows about host tokens: which were revoked, when they expire, and whether their
+// The records of host tokens in the tree: which were revoked, when they expire, and whether their
 // secret is distrusted.
 //
 // Fed by:  Admissions; `roster invite revoke`; the revocation of a server.
@@ -29,7 +29,7 @@ coord::Task<std::optional<bool>> is_secret_distrusted(const AuthorityTree& tree)
 // Returns false if it has failed.
 coord::Task<bool> distrust_secret(const AuthorityTree& tree);
 
-// Returns why a genuine token with these terms admits nobody; empty: it does.
+// Returns why a genuine token with these terms admits no host; empty if it admits hosts.
 coord::Task<std::string> refuse_host_token(const AuthorityTree& tree, TokenTerms terms);
 // Records when the token that is in use under this name expires.
 coord::Task<void> note_host_token(const AuthorityTree& tree, TokenTerms terms);

@@ -4,7 +4,7 @@
 // Fed by:  `roster authority replace`; the revocation of a server; CertificateKeeper.
 // Thread:  agent, on a server of the core.
 // Holds:   a second replacement begins only after all servers have followed the first. A host that
-//          has not followed in time is taken off the list. Nobody waits for a forgotten host.
+//          has not followed in time is taken off the list. A forgotten host is not waited for.
 
 #include "agent/cluster/authority/authority_tree.hpp"
 #include "agent/cluster/authority/cluster_door.hpp"

@@ -114,7 +114,7 @@ coord::Task<bool> note_revoked(const AuthorityTree& tree, AdmittedHost listed) {
     co_return true;
 }
 
-// `is_listed` is false for a server that has been replaced. Another host may have its name by now.
+// `is_listed` is false for a server that has been replaced. Another host may have taken its name.
 coord::Task<std::variant<HostRole, Refusal>> revoke_server(const AuthorityTree& tree,
                                                            AdmittedHost server,
                                                            bool is_listed,
