@@ -187,6 +187,7 @@ ResponderOptions Server::Parts::responder_options() {
     auto with = responder_settings(options.config, options.node, options.version, keys);
     if (options.following != nullptr) with.gaps = &gaps.emplace(options.following->coverage());
     with.own_address = parse_ip(options.address);
+    with.lookups = options.lookups;
     if (options.know_virtual) with.virtuals = &virtuals.emplace(table);
     return with;
 }

@@ -28,6 +28,9 @@
 #include <string>
 #include <vector>
 
+namespace agent::catalog {
+class LookupTimes;
+}
 namespace agent::following {
 class Following;
 }
@@ -62,6 +65,7 @@ struct ServerOptions {
     agent::following::Following* following = nullptr;
     // Waits for a virtual name that is missing: see NameWaits. Empty: there are no virtual names.
     std::function<coord::Task<bool>(std::string service)> know_virtual = {};
+    agent::catalog::LookupTimes* lookups = nullptr;  // null: lookups are not noted
 };
 
 class Server {

@@ -19,6 +19,7 @@
 #include "http/consul/status.hpp"
 #include "http/consul/txn.hpp"
 #include "http/needs.hpp"
+#include "http/roster/clients.hpp"
 #include "http/roster/cluster.hpp"
 #include "http/roster/core_relay.hpp"
 #include "http/roster/destinations.hpp"
@@ -38,6 +39,7 @@
 #include "http/roster/sinks.hpp"
 #include "http/roster/site_links.hpp"
 #include "http/roster/sites.hpp"
+#include "http/roster/splits.hpp"
 #include "http/roster/to_server.hpp"
 
 #include <algorithm>
@@ -69,6 +71,8 @@ constexpr Inputs site_join{
     .values = "name", .flags = "no_wan wan", .lists = "export", .has_body = true};
 constexpr Inputs a_count{.values = "count"};
 constexpr Inputs some_services{.lists = "service"};
+constexpr Inputs some_shares{.flags = "dns", .lists = "share"};
+constexpr Inputs a_wait{.flags = "waits"};
 constexpr Inputs some_counts{.lists = "with"};
 constexpr Inputs journal_query{.values = "name service limit since from to index wait max_stale",
                                .flags = "consistent cached"};
@@ -323,6 +327,12 @@ constexpr Route table[] = {
     {.pattern = "/v1/roster/sites/join",
      .put = {needs::operate, with_parts<put_site_join>, site_join}},
     {.pattern = "/v1/roster/sites/link/", .remove = {needs::operate, with_parts<delete_site_link>}},
+
+    {.pattern = "/v1/roster/splits", .get = {needs::show_expected, get_splits, Sight::everything}},
+    {.pattern = "/v1/roster/splits/",
+     .get = {needs::read_expected, with_parts<get_split>, a_wait, Sight::everything},
+     .put = {needs::read_expected, with_parts<put_split>, some_shares},
+     .remove = {needs::read_expected, with_parts<delete_split>}},
 
     {.pattern = "/v1/session/create", .put = {needs::change_sessions, put_session_create}},
     {.pattern = "/v1/session/destroy/", .put = {needs::change_sessions, put_session_destroy}},

@@ -41,6 +41,7 @@ namespace agent::cli {
     row(services, register)   \
     row(services, deregister) \
     row(services, drain)      \
+    row(services, split)      \
     row(services, expect)     \
     row(programs, run)        \
     row(programs, kv)         \

@@ -210,6 +210,8 @@ bool matches(const ServiceQuery& query, const catalog::InstanceView& instance) {
 verdict::Question question_of(const ServiceQuery& query, verdict::Question question) {
     question.worst = query.only_passing ? Health::passing : Health::warning;
     question.ignored_checks = query.ignored_checks;
+    question.minds_split =
+        std::ranges::all_of(query.tags, [](const auto& tag) { return tag.starts_with('!'); });
     return question;
 }
 

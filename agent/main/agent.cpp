@@ -50,6 +50,7 @@ void open_http(const Groups& groups) {
     options.core_access = client_options(self.config);
     options.core_access.connect = self.core.address();
     options.clock_ms = known.clock_ms();
+    options.lookups = &known.lookups;
     options.find_declaration =
         std::bind_front(&sources::DeclaredServices::find_declaration, &declared);
     options.explain_destinations =
@@ -82,7 +83,8 @@ void open_http(const Groups& groups) {
                     .entries = &known.quarantine},
          .site = {.expectations = known.expectations,
                   .sites = duties.site_store,
-                  .links = duties.links},
+                  .links = duties.links,
+                  .client = known.client},
          .extensions = self.process.program.api});
     self.core.serve(std::bind_front(&Faces::serve_http, &self.process.faces),
                     std::bind_front(&sites::Links::accept, &duties.links));

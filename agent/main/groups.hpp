@@ -22,6 +22,7 @@
 #include "agent/consul/session_keeper.hpp"
 #include "agent/discovery/catalog/catalog.hpp"
 #include "agent/discovery/catalog/catalog_keeper.hpp"
+#include "agent/discovery/catalog/lookup_times.hpp"
 #include "agent/discovery/checks/check_runner.hpp"
 #include "agent/discovery/checks/check_tls.hpp"
 #include "agent/discovery/checks/entry_quarantine.hpp"
@@ -102,6 +103,7 @@ struct Knowledge {
     coord::EnsembleClock& clock;
     deadlines::DeadlineKeeper& deadlines;
     catalog::Catalog& catalog;
+    catalog::LookupTimes& lookups;
     connections::LocalAnswers& answers;
     following::Following* following;  // null: it follows all
     following::ServerRequests& server_requests;

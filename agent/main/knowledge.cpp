@@ -132,6 +132,7 @@ void open_dns(const Identity& self, const Knowledge& known) {
         return std::max(*catalog, *names);
     };
     options.following = known.following;
+    options.lookups = &known.lookups;
     if (self.config.connections.is_virtual)
         options.know_virtual = std::bind_front(&connections::NameWaits::know, &known.name_waits);
     self.process.faces.open_dns(self.parts, std::move(options));
@@ -189,6 +190,7 @@ const Knowledge& build_knowledge(const Identity& self) {
                                 .node = self.node.name,
                                 .prober = &self.environment.prober,
                                 .clock_ms = [&clock] { return clock.now_ms(); }});
+    auto& lookups = parts.own<catalog::LookupTimes>(steady_now());
     const auto everything = [&](catalog::Scope scope) {
         return narrow(list_everything(catalog, self.status), scope);
     };
@@ -221,6 +223,7 @@ const Knowledge& build_knowledge(const Identity& self) {
                                        clock,
                                        deadlines,
                                        catalog,
+                                       lookups,
                                        answers,
                                        following,
                                        server_requests,

@@ -4,10 +4,28 @@
 #include "agent/main/options.hpp"
 #include "agent/status/overview/majority.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 namespace agent::main {
+namespace {
+
+overview::LastLookups find_last_lookups(const catalog::LookupTimes& times,
+                                        const std::string& service) {
+    const auto now = steady_now();
+    const auto dns = times.find(catalog::LookupWay::dns, service, now);
+    const auto http = times.find(catalog::LookupWay::http, service, now);
+    const auto count = [](std::chrono::seconds time) {
+        return static_cast<std::uint32_t>(time.count());
+    };
+    overview::LastLookups last{.known_for = count(std::min(dns.known_for, http.known_for))};
+    if (dns.ago) last.by_dns = count(*dns.ago);
+    if (http.ago) last.by_http = count(*http.ago);
+    return last;
+}
+
+}  // namespace
 
 Observation::Observation(const Identity& self,
                          const Knowledge& known,
@@ -164,7 +182,8 @@ overview::QuestionsOptions Observation::questions_options() {
     overview::QuestionsOptions options{
         .node = self_.node.name,
         .clock_ms = wall_clock(self_.environment.clocks),
-        .ask_here = [this](auto of) { return host_.ask(std::move(of)); }};
+        .ask_here = [this](auto of) { return host_.ask(std::move(of)); },
+        .find_lookups = std::bind_front(find_last_lookups, std::cref(known_.lookups))};
     const auto& coord = self_.config.coord;
     if (self_.membership.cluster().empty()) return options;
     if (coord.connect_tls.enabled) {

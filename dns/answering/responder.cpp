@@ -1,5 +1,6 @@
 #include "dns/answering/responder.hpp"
 
+#include "agent/discovery/catalog/lookup_times.hpp"
 #include "dns/names/apex.hpp"
 #include "dns/names/gaps.hpp"
 #include "dns/names/virtual_answers.hpp"
@@ -83,6 +84,16 @@ Rcode check_type(std::uint16_t type) {
 bool is_missing_place(const Place& place, bool has_answers, const ResponderOptions& options) {
     return place.kind == Place::Kind::missing ||
            (place.kind == Place::Kind::key && !has_answers && !is_always_there(place.key, options));
+}
+
+// `answers` may be null: clients may still ask for a service that is gone.
+void note_lookup(const Place& place, const Answers* answers, agent::catalog::LookupTimes& lookups) {
+    if (place.kind != Place::Kind::key || place.zone->space != Space::forward) return;
+    if (is_abroad(place) && !is_several_sites(place.site)) return;
+    auto service = Grammar::asked_service(place.key);
+    if (service.empty() && answers != nullptr) service = answers->queried_service();
+    if (!service.empty())
+        lookups.note(agent::catalog::LookupWay::dns, service, agent::steady_now());
 }
 
 }  // namespace
@@ -489,6 +500,7 @@ bool Responder::Trail::note(Octets octets) {
 bool Responder::follow(Trail& trail, ReplyDraft& draft, Random& random) const {
     for (; trail.hops <= cname_hops_max; ++trail.hops) {
         if (trail.place.kind == Place::Kind::outside) return true;
+        if (options_.lookups != nullptr) note_lookup(trail.place, trail.answers, *options_.lookups);
         if (trail.place.is_virtual ? is_virtual_gap(trail) : is_gap(trail)) return false;
         draft.anchors.apex = draft.anchors.owner + trail.place.apex_at;
         const std::size_t cname_at = draft.at();

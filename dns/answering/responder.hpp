@@ -30,6 +30,10 @@
 #include <string>
 #include <vector>
 
+namespace agent::catalog {
+class LookupTimes;
+}
+
 namespace dns {
 
 // RFC 1035 §4.2.1. Smaller EDNS sizes count as 512 (RFC 6891 §6.2.3).
@@ -64,6 +68,7 @@ struct ResponderOptions {
     const Gaps* gaps = nullptr;                 // null: the table has every name
     const VirtualAnswers* virtuals = nullptr;   // null: there are no virtual names
     std::optional<IpAddress> own_address = {};  // of this node, which clients on localhost are near
+    agent::catalog::LookupTimes* lookups = nullptr;  // null: lookups are not noted
 };
 
 // The properties of a socket.

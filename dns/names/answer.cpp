@@ -108,6 +108,7 @@ bool Answer::operator==(const Answer& other) const {
                           a.answer_bytes_,
                           a.has_marks_,
                           a.extra_bytes_,
+                          a.is_drawn_,
                           a.is_stale_);
     };
     if (shape(*this) != shape(other)) return false;
@@ -139,10 +140,11 @@ Answer::copy(std::span<std::uint8_t> room, Anchors anchors, Random& random, Port
         copy_answers(room, wanted, random, copied);
     }
     const std::size_t bytes = copied.bytes;
-    if (anchors.owner != question_name_at || portion.uncached) {
+    const bool is_uncached = portion.uncached || (is_drawn_ != 0 && most == 1);
+    if (anchors.owner != question_name_at || is_uncached) {
         for (std::size_t at = 0; at < bytes;) {
             write_pointer(&room[at], anchors.owner);
-            if (portion.uncached) write_u32(&room[at + 6], 0);
+            if (is_uncached) write_u32(&room[at + 6], 0);
             at += 12U + static_cast<std::size_t>(room[at + 10] << 8U | room[at + 11]);
         }
     }
@@ -306,7 +308,8 @@ Answer::Pointer AnswerBuilder::build() const {
     answer->weighted_ = weights.empty() ? 0 : 1;
     answer->answer_bytes_ = bytes() & 0x7FFF'FFFFU;
     answer->has_marks_ = marks.empty() ? 0 : 1;
-    answer->extra_bytes_ = extra_bytes() & 0x7FFF'FFFFU;
+    answer->extra_bytes_ = extra_bytes() & 0x3FFF'FFFFU;
+    answer->is_drawn_ = is_drawn_ ? 1 : 0;
     answer->is_stale_ = is_stale_ ? 1 : 0;
     auto* at = reinterpret_cast<std::uint8_t*>(answer + 1);
     const auto put = [&at](const auto& items, std::size_t length) {

@@ -121,7 +121,8 @@ private:
     std::uint16_t weighted_ : 1 = 0;
     std::uint32_t answer_bytes_ : 31 = 0;
     std::uint32_t has_marks_ : 1 = 0;  // only together with weighted_
-    std::uint32_t extra_bytes_ : 31 = 0;
+    std::uint32_t extra_bytes_ : 30 = 0;
+    std::uint32_t is_drawn_ : 1 = 0;
     std::uint32_t is_stale_ : 1 = 0;
 };
 
@@ -140,6 +141,11 @@ public:
     void add_extra(std::string_view owner, std::uint16_t type, std::uint32_t ttl, Octets rdata);
     // Limits each reply to `count` random answer records. 0: the agent's default applies.
     void pick(std::uint16_t count) { picked_ = count; }
+    // Limits each reply to one record with the TTL 0, so that every lookup draws anew.
+    void draw_one() {
+        picked_ = 1;
+        is_drawn_ = true;
+    }
     void mark_stale() { is_stale_ = true; }
 
     [[nodiscard]] bool empty() const { return ends_.empty(); }
@@ -164,6 +170,7 @@ private:
     std::vector<std::uint8_t> extras_;
     std::vector<Answer::Extra> extra_ends_;
     std::uint16_t picked_ = 0;
+    bool is_drawn_ = false;
     bool is_stale_ = false;
 };
 

@@ -75,6 +75,8 @@ public:
     [[nodiscard]] virtual const Answers* find_in_site(std::string_view /*site*/) const {
         return nullptr;
     }
+    // The source of a prepared query names the service that it asks for.
+    [[nodiscard]] virtual std::string_view queried_service() const { return {}; }
 };
 
 // The answers of one name. Most names have one or two kinds of records, so there are places only
@@ -107,6 +109,10 @@ public:
             if ((find(static_cast<Slot>(i)) != nullptr) != is_cname) return false;
         }
         return true;
+    }
+
+    [[nodiscard]] std::string_view queried_service() const {
+        return sourced() == nullptr ? std::string_view() : sourced()->source->queried_service();
     }
 
 protected:

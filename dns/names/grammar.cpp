@@ -229,6 +229,17 @@ std::string Grammar::virtual_name(Octets key) {
 
 std::string_view Grammar::service_of(Octets key) { return label_before(key, service_label); }
 
+std::string_view Grammar::asked_service(Octets key) {
+    std::size_t name_at = 0;
+    std::size_t kind_at = 0;
+    for (std::size_t at = 0; at < key.size(); at += 1U + key[at])
+        name_at = std::exchange(kind_at, at);
+    const auto kind = text(key).substr(kind_at);
+    if (kind_at == 0 || (kind != service_label && kind != one_label && kind != virtual_label))
+        return {};
+    return text(key).substr(name_at + 1, kind_at - name_at - 1);
+}
+
 std::optional<BelowService> Grammar::split_at_service(std::string_view key) {
     std::size_t name_at = 0;
     std::size_t kind_at = 0;

@@ -126,6 +126,8 @@ public:
     static std::string virtual_name(Octets key);
     // Returns the service in the key <service>.service; empty for any other key.
     static std::string_view service_of(Octets key);
+    // The same for any key of a service, also with tags, and with .one or .virtual.
+    static std::string_view asked_service(Octets key);
     static std::optional<BelowService> split_at_service(std::string_view key);
     // Whether the address's reverse name is in our zones.
     [[nodiscard]] bool is_ours(const IpAddress& address) const;

@@ -50,6 +50,9 @@ public:
     void pick_addresses(std::uint16_t count) {
         for (const auto slot : {Slot::a, Slot::aaaa}) at(slot).pick(count);
     }
+    void draw_address() {
+        for (const auto slot : {Slot::a, Slot::aaaa, Slot::cname}) at(slot).draw_one();
+    }
     // The records that are added from now on get this mark.
     void set_near(NearMark near) { near_ = near; }
     void mark_stale() {

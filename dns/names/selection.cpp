@@ -30,7 +30,7 @@ Tags tags_of(const std::vector<std::string_view>& tags) {
 }
 
 Candidate::Candidate(const agent::catalog::InstanceView& of)
-    : choice{.instance = &of}, weight(agent::verdict::weight_of(of)), port(of.record.port()) {
+    : choice{.instance = &of}, port(of.record.port()) {
     if (!of.has_settings()) return;
     const auto meta = of.record.meta();
     const auto read = [&](std::string_view key, auto take) {
@@ -128,7 +128,10 @@ Selection select(const std::vector<const Candidate*>& candidates,
         if (!agent::verdict::is_in(choice.rule)) continue;
         const bool first = agent::verdict::is_first(choice.rule);
         selection.instances.push_back(
-            {candidates[i], choice.instance, choice.priority, candidates[i]->weight, first});
+            {candidates[i], choice.instance, choice.priority, choice.weight, first});
+        if (first && choice.share && question.follows_split() && !selection.draws_address)
+            selection.draws_address =
+                choice.instance->record.group().value_or(agent::SplitGroup()).draws_address;
         keep_lowest(selection.ttl, candidates[i]->ttl);
         keep_lowest(selection.addresses, candidates[i]->addresses);
         if (choice.site != nullptr && choice.site->state != agent::sites::SiteState::linked)

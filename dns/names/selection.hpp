@@ -55,7 +55,6 @@ public:
     agent::verdict::Choice choice;  // the input of agent::verdict::select()
     std::optional<std::chrono::seconds> ttl;
     std::optional<std::uint16_t> addresses = {};  // per reply; Answer::no_limit: all
-    std::uint16_t weight;
     std::uint16_t port;
     std::optional<BindingSettings> binding = {};
     std::size_t faults = 0;
@@ -89,7 +88,8 @@ struct Selection {
     // The lowest value of all instances; empty: no instance sets it.
     std::optional<std::chrono::seconds> ttl;
     std::optional<std::uint16_t> addresses = {};
-    bool is_stale = false;  // an instance is of a site that is not linked
+    bool is_stale = false;       // an instance is of a site that is not linked
+    bool draws_address = false;  // a split has --dns
 };
 
 // `abroad` has the sites of the candidates; null if the question is only about this site.

@@ -65,6 +65,7 @@ agent::verdict::Question about(agent::verdict::Question question,
 void add_addresses(const Selection& selection, std::string_view port, NameRecords& records) {
     records.reserve(Slot::a, selection.instances.size());
     records.pick_addresses(selection.addresses.value_or(0));
+    if (selection.draws_address) records.draw_address();
     const bool weighted = std::ranges::any_of(selection.instances, [&](const auto& selected) {
         return selected.weight != selection.instances.front().weight;
     });
@@ -422,6 +423,7 @@ Selection ServiceRecords::select_tagged(const Tags& tags) {
     for (const auto& [all, having] : groups())
         if (has_all(*all, tags)) tagged.insert(tagged.end(), having.begin(), having.end());
     auto question = question_;  // A role has only one site.
+    question.minds_split = false;
     std::ranges::copy_if(tags, std::back_inserter(question.tags), agent::is_role);
     return select(tagged, question, tags);
 }

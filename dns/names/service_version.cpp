@@ -187,6 +187,9 @@ public:
     [[nodiscard]] const Answers* find_in_site(std::string_view site) const override {
         return site == home_site || is_several_sites(site) ? nullptr : &none();
     }
+    [[nodiscard]] std::string_view queried_service() const override {
+        return query_ ? std::string_view(query_->service.service) : std::string_view();
+    }
     // For a site that lacks the service.
     static const Answers& none() {
         static const SourcedAnswers answers(std::make_shared<const QuerySource>(nullptr, nullptr));
@@ -220,6 +223,9 @@ public:
     [[nodiscard]] const Answers* find_in_site(std::string_view site) const override {
         const auto found = by_site_.find(site);
         return found == by_site_.end() ? &QuerySource::none() : &found->second;
+    }
+    [[nodiscard]] std::string_view queried_service() const override {
+        return query_->service.service;
     }
 
 private:

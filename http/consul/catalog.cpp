@@ -244,6 +244,9 @@ coord::Task<Response> put_catalog_register(Api& api, const Request& request) {
     note_source(api, *request.principal, registration.checks);
     if (auto why = warn_of_loopback(known ? &known->record : nullptr, registration); !why.empty())
         done.header.emplace_back("X-Roster-Warning", std::move(why));
+    else if (registration.service && registration.service->warm_up.count() > 0)
+        done.header.emplace_back("X-Roster-Warning",
+                                 "WarmUp is ignored: only an agent's own instances warm up");
     if (has_check_of_node(registration)) {
         if (!known && registration.node.address.empty())
             co_return plain(400,

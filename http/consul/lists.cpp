@@ -2,7 +2,9 @@
 
 #include "agent/base/model/record_json.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/catalog/lookup_times.hpp"
 #include "agent/discovery/verdict/explanation.hpp"
+#include "http/consul/weighed_entries.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/json.hpp"
 #include "http/server/list_cache.hpp"
@@ -13,6 +15,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <random>
 #include <set>
 #include <utility>
@@ -124,14 +127,19 @@ struct ListChoice {
         }
     }
 
+    [[nodiscard]] decltype(ListOrder::replaced) weigh(const List& list) const {
+        const bool minds_split =
+            execution ? execution->minds_split : wanted.question.follows_split();
+        return weigh_entries(list.sections, sites, wants_healthy(), minds_split);
+    }
+
     void finish(List& list) const {
         if (!wanted.finish(list)) return;
         sites.note_silence(list);
         ListOrder order{{}, what == Listed::checks_in_state};
         if (!wanted.read.near.empty() && !execution)
             order.is_first = [this](const ListItem& item) { return is_near(item); };
-        if (what == Listed::service_entries && wants_healthy())
-            order.left_out = find_silent(list.sections);
+        if (what == Listed::service_entries && !execution) order.replaced = weigh(list);
         join_array(list, is_pretty && !execution, order);
     }
 
@@ -139,8 +147,7 @@ struct ListChoice {
     void finish_execution(List& list) const {
         thread_local std::mt19937 random(std::random_device{}());
         const auto is_first = [this](const ListItem& item) { return is_near(item); };
-        join_shuffled(
-            list, {is_first, false, execution->limit, find_silent(list.sections)}, random);
+        join_shuffled(list, {is_first, false, execution->limit, weigh(list)}, random);
         wrap_array(list, execution->opening, execution->closing, is_pretty);
     }
 };
@@ -488,6 +495,14 @@ await_names(Api& api, const Request& request, ReadOptions options, Query query) 
     co_return co_await read(api, request, options, query);
 }
 
+// The commands of `roster` only look, unless they follow the service.
+void note_lookup(const Api& api, const Request& request, std::string_view service) {
+    if (api.options.lookups == nullptr ||
+        (request.find_header("User-Agent") == "roster" && !request.has("index")))
+        return;
+    api.options.lookups->note(agent::catalog::LookupWay::http, service, agent::steady_now());
+}
+
 }  // namespace
 
 void wrap_array(List& list, std::string opening, std::string closing, bool is_pretty) {
@@ -506,6 +521,7 @@ void wrap_array(List& list, std::string opening, std::string closing, bool is_pr
 
 coord::Task<Answer>
 fetch_execution(Api& api, const Request& request, Selection wanted, Execution execution) {
+    note_lookup(api, request, execution.service);
     const auto list =
         std::make_shared<const CatalogList>(api, request, std::move(wanted), std::move(execution));
     auto answer = co_await api.lists.fetch(list);
@@ -524,6 +540,8 @@ json::object encode_explained(json::object entry, const agent::verdict::Choice& 
                                       {"Why", text(agent::verdict::explain(choice))},
                                       {"SinceMs", choice.instance->since_ms},
                                       {"UntilMs", agent::verdict::end_of(choice)}};
+    if (choice.share)
+        entry["Selection"].as_object()["Share"] = std::round(*choice.share * 100.0) / 100;
     return entry;
 }
 
@@ -532,6 +550,8 @@ coord::Task<Response> read_list(Api& api, const Request& request, Listed what) {
         co_return plain(400, "Missing service name");
     auto selection = parse_selection(api, request, filtered_in(what));
     if (auto* refusal = std::get_if<Response>(&selection)) co_return std::move(*refusal);
+    if (what == Listed::service_entries || what == Listed::catalog_services)
+        note_lookup(api, request, request.parameter);
     if (filtered_in(what) == Filtered::check)
         co_await admit_writer(api, request, std::get<Selection>(selection));
     const auto list = std::make_shared<const CatalogList>(

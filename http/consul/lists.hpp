@@ -41,6 +41,7 @@ struct Execution {
     std::string opening = {};
     std::string closing = {};
     std::string near_address = {};  // stands for `near`: that of a node
+    bool minds_split = true;
 };
 // Each reply has the entries in a new random order, but those of the near node first.
 coord::Task<Answer>

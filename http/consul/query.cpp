@@ -116,6 +116,7 @@ coord::Task<Answer> execute(Api& api, const Request& request, std::string name) 
                           question = question_of(query->service)](const auto& one) {
         return is_in(judge(one, question)) && matches(asked, one);
     };
+    execution.minds_split = question_of(query->service).minds_split;
     execution.opening =
         R"({"Service":)" + json::serialize(text(execution.service)) + R"(,"Nodes":[)";
     execution.closing = R"(],"DNS":{"TTL":)" + json::serialize(text(query->ttl)) +

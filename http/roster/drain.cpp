@@ -14,6 +14,8 @@
 #include "coord/base/encoding.hpp"
 #include "http/consul/agent_writes.hpp"
 #include "http/roster/drain_clients.hpp"
+#include "http/roster/hosts.hpp"
+#include "http/roster/sinks.hpp"
 #include "http/server/api.hpp"
 #include "http/server/catalog_view.hpp"
 #include "http/server/gate.hpp"
@@ -30,7 +32,6 @@ namespace {
 
 using agent::registry::DrainTarget;
 
-constexpr std::size_t hosts_named_max = 5;  // in a message
 // A drain that goes on in any case waits this long for the gate's warning.
 constexpr std::chrono::seconds drain_warning_patience{1};
 constexpr std::chrono::seconds drain_permit_lasts{10};
@@ -58,14 +59,9 @@ std::set<std::string> hosts_of(const Api& api, const DrainTarget& target) {
 }
 
 Response refuse_several(const std::string& id, const std::set<std::string>& hosts) {
-    std::string names;
-    std::size_t named = 0;
-    for (const auto& host : hosts) {
-        if (named++ == hosts_named_max) break;
-        names += (names.empty() ? "" : ", ") + host;
-    }
-    if (hosts.size() > hosts_named_max) names += ", ...";
-    return plain(400, "Service ID \"" + id + "\" is on several hosts, choose one: " + names);
+    return plain(400,
+                 "Service ID \"" + id + "\" is on several hosts, choose one: " +
+                     name_some_hosts({hosts.begin(), hosts.end()}));
 }
 
 DrainTarget named_target(const Api& api, const Request& request) {
@@ -296,32 +292,6 @@ Waits find_waits(const Api& api, const DrainTarget& target, bool is_unwritten) {
     return {json::array{"DNS caches, for " + agent::net::short_duration(left)}, cached, longest};
 }
 
-// The hosts whose kernels go on with the instances that they last knew, because their root helper
-// fails or their agent is away.
-json::array find_stale_hooks(const Api& api, const Principal& who) {
-    constexpr std::size_t named_max = 100;
-    std::set<std::string> hosts;
-    for (const auto& [name, node] : api.catalog.nodes())
-        for (const auto& problem : node->record.problems)
-            if (problem.name == agent::connections::hook_fails) hosts.insert(node->record.name);
-    const auto& bulletins = api.picture.bulletins();
-    std::set<std::string_view> down;  // Nothing shows that of a host without a service.
-    for (const auto& finding : bulletins.ill.findings)
-        if (finding.kind == agent::bulletins::FindingKind::host_unreachable &&
-            finding.ended_ms == 0)
-            down.insert(finding.host);
-    for (const auto& absent : bulletins.hosts.absent) {
-        const bool is_lost = absent.why == agent::bulletins::Absence::lost;
-        if (absent.has_hook && (absent.stays_up || (is_lost && !down.contains(absent.node))))
-            hosts.insert(absent.node);
-    }
-    json::array named;
-    for (const auto& host : hosts)
-        if (named.size() < named_max && !who.is_hidden(agent::rights::Resource::node, host))
-            named.emplace_back(text(host));
-    return named;
-}
-
 // If a stopping unit's program has ended, or its clients have nowhere else to go, waiting would only
 // delay its restart.
 bool waits_for_sinks(const Api& api, const agent::catalog::InstanceView& instance) {
@@ -349,21 +319,40 @@ coord::Task<json::array> find_holding_sinks(SinkApi& api, const DrainTarget& tar
     }
     json::array holders;
     if (drained.empty()) co_return holders;
-    using Reports = coord::Result<agent::sinks::HostReports>;
-    std::function<coord::Task<Reports>()> work =
-        [&reports = api.parts.sink_reports]() -> coord::Task<Reports> {
-        co_return co_await reports.read();
-    };
-    const auto reports = co_await api.agent.run<Reports>(std::move(work), agent_patience);
-    if (!reports || !*reports) {
+    const auto reports = co_await read_sink_reports(api);
+    if (!reports) {
         holders.emplace_back("unknown sinks: the coordination core did not list them");
     } else {
-        for (const auto& one : find_holders(**reports, drained)) holders.emplace_back(text(one));
+        for (const auto& one : find_holders(*reports, drained)) holders.emplace_back(text(one));
     }
     co_return holders;
 }
 
 }  // namespace
+
+json::array find_stale_hooks(const Api& api, const Principal& who) {
+    constexpr std::size_t named_max = 100;
+    std::set<std::string> hosts;
+    for (const auto& [name, node] : api.catalog.nodes())
+        for (const auto& problem : node->record.problems)
+            if (problem.name == agent::connections::hook_fails) hosts.insert(node->record.name);
+    const auto& bulletins = api.picture.bulletins();
+    std::set<std::string_view> down;  // Nothing shows that of a host without a service.
+    for (const auto& finding : bulletins.ill.findings)
+        if (finding.kind == agent::bulletins::FindingKind::host_unreachable &&
+            finding.ended_ms == 0)
+            down.insert(finding.host);
+    for (const auto& absent : bulletins.hosts.absent) {
+        const bool is_lost = absent.why == agent::bulletins::Absence::lost;
+        if (absent.has_hook && (absent.stays_up || (is_lost && !down.contains(absent.node))))
+            hosts.insert(absent.node);
+    }
+    json::array named;
+    for (const auto& host : hosts)
+        if (named.size() < named_max && !who.is_hidden(agent::rights::Resource::node, host))
+            named.emplace_back(text(host));
+    return named;
+}
 
 std::variant<agent::TimedDrain, Response> parse_drain(const Api& api, const Request& request) {
     agent::TimedDrain drain;

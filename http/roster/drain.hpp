@@ -9,6 +9,8 @@
 #include "agent/base/model/service.hpp"
 #include "http/roster/parts.hpp"
 
+#include <boost/json/array.hpp>
+
 #include <variant>
 
 namespace http {
@@ -27,5 +29,9 @@ coord::Task<Response> delete_drain(Api& api, const Request& request);
 
 // Reads `reason`, `until` and `now`.
 std::variant<agent::TimedDrain, Response> parse_drain(const Api& api, const Request& request);
+
+// The hosts whose kernels go on with the instances that they last knew, because their root helper
+// fails or their agent is away.
+boost::json::array find_stale_hooks(const Api& api, const Principal& who);
 
 }  // namespace http

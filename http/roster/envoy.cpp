@@ -70,18 +70,24 @@ json::array encode_localities(const std::vector<agent::sinks::DesiredInstance>& 
     if (all_drain) return {};
     const bool all_stand_by = std::all_of(
         instances.begin(), instances.end(), [](const auto& instance) { return instance.backup; });
-    std::map<std::pair<int, std::string>, json::array> localities;
+    struct Locality {
+        json::array endpoints;
+        std::uint64_t weight = 0;
+    };
+    std::map<std::pair<int, std::string>, Locality> localities;
     for (const auto& instance : instances) {
         const int priority = instance.backup && !all_stand_by ? 1 : 0;
-        localities[{priority, instance.zone}].emplace_back(encode_endpoint(instance));
+        auto& locality = localities[{priority, instance.zone}];
+        locality.endpoints.emplace_back(encode_endpoint(instance));
+        locality.weight += instance.weight;
     }
     json::array out;
-    for (auto& [place, endpoints] : localities) {
+    for (auto& [place, locality] : localities) {
         const auto& [priority, zone] = place;
         out.emplace_back(json::object{{"locality", {{"zone", text(zone)}}},
                                       {"priority", priority},
-                                      {"load_balancing_weight", endpoints.size()},
-                                      {"lb_endpoints", std::move(endpoints)}});
+                                      {"load_balancing_weight", locality.weight},
+                                      {"lb_endpoints", std::move(locality.endpoints)}});
     }
     return out;
 }
@@ -99,6 +105,7 @@ agent::sinks::SinkAnswer sink_answer(std::uint64_t version,
     for (const auto& instance : service.instances)
         if (!instance.draining)
             answer.active.insert(agent::instance_name(instance.id, instance.node));
+    answer.split = service.split;
     for (const auto& [id, node] : service.drained)
         answer.drained.insert(agent::instance_name(id, node));
     return answer;

@@ -145,6 +145,8 @@ coord::Task<Response> get_excerpt(Api& api, const Request& request) {
         auto collected = agent::catalog::collect(std::move(excerpt.services), excerpt.nodes);
         if (!collected.remote.empty()) collected.sites = sites;
         if (!has_secrets) remove_check_secrets(collected);
+        if (request.find_header(agent::following::steering_header).empty())
+            remove_steering(collected);
         response.body = encode(collected);
         return true;
     };

@@ -39,7 +39,21 @@ json::object encode(const Api& api, const agent::overview::HostFacts& facts, con
     return out;
 }
 
-// The hosts that have an agent and that the caller may see.
+Response refuse_others() {
+    return plain(403, "Only hosts of the cluster may do this, with their certificates");
+}
+
+}  // namespace
+
+std::string name_some_hosts(const std::vector<std::string>& hosts) {
+    constexpr std::size_t named_max = 5;
+    std::string names;
+    for (std::size_t i = 0; i < std::min(hosts.size(), named_max); ++i)
+        names += (i == 0 ? "" : ", ") + hosts[i];
+    if (hosts.size() <= named_max) return names;
+    return names + " and " + std::to_string(hosts.size() - named_max) + " more";
+}
+
 std::vector<std::string> find_hosts(const Api& api, const Request& request) {
     std::vector<std::string> hosts;
     for (const auto& [name, node] : api.catalog.nodes()) {
@@ -49,30 +63,6 @@ std::vector<std::string> find_hosts(const Api& api, const Request& request) {
     }
     return hosts;
 }
-
-json::object encode_clients(Answers answers) {
-    std::ranges::sort(answers.facts, {}, &agent::overview::HostFacts::node);
-    json::array rows;
-    auto& why = answers.why;
-    for (const auto& facts : answers.facts) {
-        const auto clients = facts.clients.value_or(
-            agent::overview::Clients{.why = "its agent, or that of a server, is older than 0.4.0"});
-        if (!clients.why.empty())
-            why += (why.empty() ? "" : "; ") + facts.node + " lists no connections: " + clients.why;
-        for (const auto& unit : clients.units) {
-            auto row = fields_json(unit, &agent::Keys::consul, agent::Defaults::written);
-            row["Node"] = text(facts.node);
-            rows.emplace_back(std::move(row));
-        }
-    }
-    return {{"Clients", std::move(rows)}, {"Why", text(why)}};
-}
-
-Response refuse_others() {
-    return plain(403, "Only hosts of the cluster may do this, with their certificates");
-}
-
-}  // namespace
 
 coord::Task<Response> get_hosts(StatusApi& api, const Request& request) {
     auto hosts = find_hosts(api, request);
@@ -93,20 +83,6 @@ coord::Task<Response> get_hosts(StatusApi& api, const Request& request) {
     for (const auto& facts : answers->facts)
         out.emplace_back(encode(api, facts, *request.principal));
     co_return reply(request, json::object{{"Hosts", std::move(out)}, {"Why", text(answers->why)}});
-}
-
-coord::Task<Response> get_clients(StatusApi& api, const Request& request) {
-    const auto service = api.catalog.find_service(request.parameter);
-    if (!service || service->instances.empty())
-        co_return plain(404, "Service \"" + request.parameter + "\" has no instances");
-    agent::overview::Question question{.hosts = find_hosts(api, request),
-                                       .clients_of = agent::overview::addresses_of(*service)};
-    if (question.clients_of.empty())
-        co_return reply(request,
-                        encode_clients({.why = "no instance has an IP address and a port"}));
-    auto answers = co_await ask(api, std::move(question));
-    if (!answers) co_return refuse_late();
-    co_return reply(request, encode_clients(std::move(*answers)));
 }
 
 coord::Task<Response> put_question(StatusApi& api, const Request& request) {

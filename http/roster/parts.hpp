@@ -36,6 +36,10 @@ namespace agent::sites {
 class Links;
 }
 
+namespace coord {
+class Client;
+}
+
 namespace http {
 
 struct SinkParts {
@@ -58,6 +62,7 @@ struct SiteParts {
     agent::expectations::ExpectationStore& expectations;
     agent::failover::SiteStore& sites;
     agent::sites::Links& links;
+    coord::Client& client;  // for splits
 };
 
 using ClusterApi = ApiWith<agent::authority::ClusterDoor>;

@@ -93,4 +93,15 @@ coord::Task<Response> get_sink_rendering(SinkApi& api, const Request& request) {
     co_return co_await on_agent(api, std::move(work));
 }
 
+coord::Task<std::optional<agent::sinks::HostReports>> read_sink_reports(SinkApi& api) {
+    using Reports = coord::Result<agent::sinks::HostReports>;
+    std::function<coord::Task<Reports>()> work =
+        [&reports = api.parts.sink_reports]() -> coord::Task<Reports> {
+        co_return co_await reports.read();
+    };
+    auto reports = co_await api.agent.run<Reports>(std::move(work), agent_patience);
+    if (!reports || !*reports) co_return std::nullopt;
+    co_return std::move(**reports);
+}
+
 }  // namespace http

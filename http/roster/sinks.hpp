@@ -7,12 +7,18 @@
 // Fails:   404 for an unknown sink, 400 for a bad `with`, 500 with the reason if nothing can be
 //          rendered.
 
+#include "agent/discovery/sinks/sink_reports.hpp"
 #include "http/roster/parts.hpp"
+
+#include <optional>
 
 namespace http {
 
 coord::Task<Response> get_sinks(SinkApi& api, const Request& request);
 // Returns what the sink would write. `with=web=3` assumes three instances of web.
 coord::Task<Response> get_sink_rendering(SinkApi& api, const Request& request);
+
+// Returns the reports of the sinks of all hosts; nothing if the core does not answer.
+coord::Task<std::optional<agent::sinks::HostReports>> read_sink_reports(SinkApi& api);
 
 }  // namespace http

@@ -245,7 +245,8 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     }
     if (!touched.keys.empty()) touched.keys.emplace_back(all_key);
     apply_sites(publication, touched);
-    if (is_news || !touched.keys.empty()) touched.keys.emplace_back(overview_key);
+    const bool has_new_splits = std::exchange(splits_, publication.splits) != publication.splits;
+    if (is_news || has_new_splits || !touched.keys.empty()) touched.keys.emplace_back(overview_key);
     std::sort(touched.keys.begin(), touched.keys.end());
     touched.keys.erase(std::unique(touched.keys.begin(), touched.keys.end()), touched.keys.end());
     for (auto& [key, version] : changed_at_)

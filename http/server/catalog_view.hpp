@@ -104,6 +104,7 @@ public:
     [[nodiscard]] const std::shared_ptr<const agent::sites::Sites>& share_sites() const {
         return sites_;
     }
+    [[nodiscard]] const agent::catalog::Splits* splits() const { return splits_.get(); }  // or null
     // The whole views of the services that another site has: see catalog/abroad.hpp.
     [[nodiscard]] const WholeViews& remote() const { return remote_; }
     [[nodiscard]] const agent::catalog::ByAnyCase<RemoteCounts>& remote_counts() const {
@@ -157,6 +158,7 @@ private:
     WholeViews remote_;
     agent::catalog::ByAnyCase<RemoteCounts> remote_counts_;  // as `remote_`
     std::shared_ptr<const agent::sites::Sites> sites_;
+    std::shared_ptr<const agent::catalog::Splits> splits_;
     Nodes nodes_;
     ServerNodes server_nodes_;
     std::shared_ptr<const agent::catalog::NameList> directory_;

@@ -1,7 +1,6 @@
 #include "http/server/list_writer.hpp"
 
 #include "agent/discovery/catalog/abroad.hpp"
-#include "agent/discovery/verdict/selection.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -122,8 +121,11 @@ struct Stretch {
     std::string_view text = {};
 };
 
-bool is_listed(const ListSection::Row& row, const ListOrder& order) {
-    return row.size > 0 && !order.left_out.contains(row.item.instance);
+// Empty if the item is not in the list.
+std::string_view
+text_in_list(const ListSection& section, const ListSection::Row& row, const ListOrder& order) {
+    const auto found = order.replaced.find(row.item.instance);
+    return found == order.replaced.end() ? section.text_of(row) : found->second;
 }
 
 bool comes_first(const ListSection::Row& row, const ListOrder& order) {
@@ -131,9 +133,9 @@ bool comes_first(const ListSection::Row& row, const ListOrder& order) {
 }
 
 bool stays_whole(const ListSection& section, const ListOrder& order) {
-    return (!section.has_silent || order.left_out.empty()) &&
-           std::ranges::none_of(section.rows,
-                                [&](const auto& row) { return comes_first(row, order); });
+    return std::ranges::none_of(section.rows, [&](const auto& row) {
+        return comes_first(row, order) || order.replaced.contains(row.item.instance);
+    });
 }
 
 std::vector<Stretch> put_first(const ListSections& sections, const ListOrder& order) {
@@ -150,9 +152,8 @@ std::vector<Stretch> put_first(const ListSections& sections, const ListOrder& or
             continue;
         }
         for (const auto& row : rows)
-            if (is_listed(row, order))
-                all.push_back(
-                    {service_of(row), comes_first(row, order), {}, section->text_of(row)});
+            if (const auto text = text_in_list(*section, row, order); !text.empty())
+                all.push_back({service_of(row), comes_first(row, order), {}, text});
     }
     for (auto from = all.begin(); from != all.end();) {
         const auto to = std::find_if(from, all.end(), [service = from->service](const auto& one) {
@@ -192,18 +193,9 @@ bool Recipe::is_large() const {
     return items > items_max;
 }
 
-std::set<const agent::catalog::InstanceView*> find_silent(const ListSections& sections) {
-    if (std::ranges::none_of(sections, &ListSection::has_silent)) return {};
-    std::vector<const agent::catalog::InstanceView*> listed;
-    for (const auto& section : sections)
-        for (const auto& row : section->rows)
-            if (row.size > 0) listed.push_back(row.item.instance);
-    return agent::verdict::find_silent(listed);
-}
-
 void join_array(List& list, bool is_pretty, const ListOrder& order) {
     ArrayPieces pieces;
-    if (!order.is_first && order.left_out.empty()) {
+    if (!order.is_first && order.replaced.empty()) {
         for (const auto& section : list.sections) pieces.add(*section);
         return pieces.finish(list, is_pretty);
     }
@@ -227,8 +219,8 @@ void join_shuffled(List& list, const ListOrder& order, std::mt19937& random) {
             continue;
         }
         for (const auto& row : section->rows)
-            if (is_listed(row, order))
-                rows.push_back({{}, comes_first(row, order), {}, section->text_of(row)});
+            if (const auto text = text_in_list(*section, row, order); !text.empty())
+                rows.push_back({{}, comes_first(row, order), {}, text});
     }
     std::ranges::shuffle(rows, random);
     std::ranges::stable_partition(rows, &Stretch::is_first);
@@ -330,7 +322,9 @@ void ListWriter::write_row() {
     if (text_.size() == begin) return text_.resize(end);
     row.begin = begin;
     row.size = text_.size() - begin;
-    if (row.item.instance != nullptr && row.item.instance->is_silent()) section_.has_silent = true;
+    if (row.item.instance == nullptr) return;
+    section_.has_silent = section_.has_silent || row.item.instance->is_silent();
+    section_.has_steered = section_.has_steered || row.item.instance->is_steered();
 }
 
 void ListWriter::end_section() {

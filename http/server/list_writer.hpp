@@ -18,7 +18,6 @@
 #include <memory>
 #include <optional>
 #include <random>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -60,7 +59,8 @@ struct ListSection {
     std::vector<Row> rows;
     SharedPiece piece;  // the texts of the rows, with commas between them
     SeriesHash hash;
-    bool has_silent = false;  // among the instances that are in the list
+    bool has_silent = false;   // among the instances that are in the list
+    bool has_steered = false;  // likewise
 
     [[nodiscard]] std::string_view text_of(const Row& row) const {
         return std::string_view(piece->text).substr(row.begin, row.size);
@@ -109,11 +109,10 @@ struct ListOrder {
     std::function<bool(const ListItem&)> is_first = {};  // empty: the items keep their order
     bool is_by_service = false;  // An item comes first only among those of its service.
     std::size_t limit = 0;       // of the items, for join_shuffled(); 0: none
-    // Sections are kept for the next version, so they cannot leave out what depends on other items.
-    std::set<const agent::catalog::InstanceView*> left_out = {};
+    // Sections are kept for the next version, so they cannot have what depends on other items. These
+    // texts replace those of the sections, and an empty one leaves the instance out.
+    std::unordered_map<const agent::catalog::InstanceView*, std::string> replaced = {};
 };
-// Returns the instances that a list of healthy ones leaves out: see verdict::find_silent().
-std::set<const agent::catalog::InstanceView*> find_silent(const ListSections& sections);
 // Makes a JSON array the list's body.
 void join_array(List& list, bool is_pretty, const ListOrder& order = {});
 // The same in random order; it needs `is_first`. Without a limit, only the first few hundred items

@@ -26,6 +26,10 @@
 #include <string_view>
 #include <vector>
 
+namespace agent::catalog {
+class LookupTimes;
+}
+
 namespace http {
 
 // Limits on clients. Each has a counter for how often it was reached.
@@ -70,8 +74,9 @@ struct ServerOptions {
     std::string commit = {};  // of the build; empty: unknown
     bool script_checks_over_http = false;
     bool follows_containers = false;
-    agent::host::Sandbox sandbox = {};           // scripts that cannot work in it are refused
-    agent::verdict::Question dns_question = {};  // for ?explain: what DNS asks
+    agent::host::Sandbox sandbox = {};               // scripts that cannot work in it are refused
+    agent::verdict::Question dns_question = {};      // for ?explain: what DNS asks
+    agent::catalog::LookupTimes* lookups = nullptr;  // null: lookups are not noted
     // How long resolvers may cache answers that contain the service.
     std::function<std::chrono::seconds(const agent::catalog::ServiceView&)> longest_ttl =
         [](const auto&) { return std::chrono::seconds(0); };

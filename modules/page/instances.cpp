@@ -110,6 +110,25 @@ void add_details(const Api& api,
                                              : "DNS cannot answer for the service's name");
 }
 
+using WeighedChoices = std::map<const catalog::InstanceView*, verdict::Choice>;
+
+// Returns none unless the service has a split or a warm-up.
+WeighedChoices find_weighed(const Api& api, const Views& services) {
+    WeighedChoices weighed;
+    for (const auto& service : services) {
+        if (std::ranges::none_of(service->instances, &catalog::InstanceView::is_steered)) continue;
+        for (const auto& choice : verdict::select(*service, api.options.dns_question))
+            if (choice.share) weighed.emplace(choice.instance, choice);
+    }
+    return weighed;
+}
+
+void add_share(const verdict::Choice& choice, json::object& row) {
+    row["Share"] = choice.share.value_or(0);
+    if (choice.rule == verdict::Rule::zero_share || choice.is_last_resort)
+        row["Why"] = short_text(verdict::explain(choice));
+}
+
 // The versions and checks of a service. They are slow to read, so only of its first instances.
 class Makeup {
 public:
@@ -179,8 +198,11 @@ coord::Task<Response> get_instances(Api& api, const Request& request) {
             rows.add(static_cast<std::size_t>(state), &instance);
     };
     co_await walk(services, *who, add);
+    const auto weighed = is_of_service ? find_weighed(api, services) : WeighedChoices();
     auto out = rows.encode([&](const catalog::InstanceView* instance) {
         auto row = encode_row(*instance);
+        if (const auto found = weighed.find(instance); found != weighed.end())
+            add_share(found->second, row);
         if (!scope.id.empty()) add_details(api, *services.front(), *instance, row);
         return row;
     });

@@ -186,6 +186,8 @@ std::string validate(const ServiceDefinition& service) {
     if (service.ephemeral && service.port == 0 && service.unit.empty())
         return "Validation failed: an ephemeral service needs a port";
     if (service.weights.passing < 1) return "Invalid Weights: Passing must be greater than 0";
+    if (service.warm_up.count() < 0 || service.warm_up > warm_up_max)
+        return "Invalid WarmUp: it must be between 0s and 24h";
     if (service.checks.size() + (gets_unit_check(service) ? 1 : 0) > checks_per_service_max)
         return "Validation failed: a service may have at most 64 checks";
     JsonWriter json;

@@ -29,20 +29,23 @@ static_assert(rowless<CheckDefinition> == 2 && rowless<ServiceDefinition> == 1 &
               rowless<InstanceRecord> == 2 && rowless<NodeRecord> == 3 && rowless<Weights> == 0 &&
               rowless<TaggedAddress> == 0 && rowless<NamedPort> == 0 && rowless<DnsOrigin> == 0);
 
-template <std::size_t first, std::size_t... index>
-constexpr auto service_rows(std::index_sequence<index...> /*count*/) {
-    return std::tuple{std::get<first + index>(fields<ServiceDefinition>)...};
+template <class Noun, std::size_t First, std::size_t End>
+constexpr auto rows_of() {
+    return []<std::size_t... Index>(std::index_sequence<Index...> /*count*/) {
+        return std::tuple{std::get<First + Index>(fields<Noun>)...};
+    }
+    (std::make_index_sequence<End - First>());
 }
 
-// A service's rows that are younger than the format come last. So the others keep their bits, and
-// the catalog that an earlier release has saved can be read.
-constexpr std::size_t older_rows = 14;
-constexpr auto packed_members =
-    std::tuple_cat(service_rows<0>(std::make_index_sequence<older_rows>()),
-                   fields<InstanceRecord>,
-                   std::tuple{Field{&InstanceRecord::checks, {}}},
-                   service_rows<older_rows>(
-                       std::make_index_sequence<field_count<ServiceDefinition> - older_rows>()));
+// The rows stand in the order in which they were added. So each keeps its bit, and the catalog that
+// an earlier release has saved can be read. Add new rows at the end.
+constexpr auto packed_members = std::tuple_cat(rows_of<ServiceDefinition, 0, 14>(),
+                                               rows_of<InstanceRecord, 0, 7>(),
+                                               std::tuple{Field{&InstanceRecord::checks, {}}},
+                                               rows_of<ServiceDefinition, 14, 18>(),
+                                               rows_of<InstanceRecord, 7, 9>());
+static_assert(std::tuple_size_v<decltype(packed_members)> ==
+              field_count<ServiceDefinition> + field_count<InstanceRecord> + 1);
 
 template <auto member>
 constexpr std::size_t index_of() {
@@ -360,6 +363,18 @@ bool PackedRecord::ephemeral() const { return get<&ServiceDefinition::ephemeral,
 
 std::string_view PackedRecord::registered_by() const {
     return get<&ServiceDefinition::registered_by, std::string_view>();
+}
+
+std::chrono::milliseconds PackedRecord::warm_up() const {
+    return get<&ServiceDefinition::warm_up, std::chrono::milliseconds>();
+}
+
+std::optional<std::uint16_t> PackedRecord::warm_up_percent() const {
+    return get<&InstanceRecord::warm_up_percent, std::optional<std::uint16_t>>();
+}
+
+std::optional<SplitGroup> PackedRecord::group() const {
+    return get<&InstanceRecord::group, std::optional<SplitGroup>>();
 }
 
 std::vector<std::string_view> PackedRecord::tags() const {

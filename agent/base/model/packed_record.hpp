@@ -13,6 +13,7 @@
 #include <boost/smart_ptr/intrusive_ptr.hpp>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -55,12 +56,15 @@ public:
     [[nodiscard]] std::optional<std::uint16_t> expect() const;
     [[nodiscard]] bool ephemeral() const;
     [[nodiscard]] std::string_view registered_by() const;
+    [[nodiscard]] std::chrono::milliseconds warm_up() const;
+    [[nodiscard]] std::optional<std::uint16_t> warm_up_percent() const;
 
     [[nodiscard]] std::vector<std::string_view> tags() const;
     [[nodiscard]] std::map<std::string, std::string> meta() const;
     [[nodiscard]] std::map<std::string, TaggedAddress> tagged_addresses() const;
     [[nodiscard]] std::vector<NamedPort> ports() const;
     [[nodiscard]] std::optional<DnsOrigin> dns() const;
+    [[nodiscard]] std::optional<SplitGroup> group() const;
     [[nodiscard]] std::optional<Drain> drain() const;
     [[nodiscard]] std::vector<Check> checks() const;
 

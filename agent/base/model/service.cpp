@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstddef>
+#include <cstring>
 
 namespace agent {
 
@@ -26,6 +27,11 @@ Health worst_of(const auto& record) {
 Health aggregate(const InstanceRecord& instance, const NodeRecord* node) {
     const auto own = worst_of(instance);
     return node == nullptr ? own : std::max(own, aggregate(*node));
+}
+
+bool is_older_than(const NodeRecord& node, const char* release) {
+    return !node.external && !node.version.empty() &&
+           ::strverscmp(node.version.c_str(), release) < 0;
 }
 
 Health aggregate(const NodeRecord& node) { return worst_of(node); }

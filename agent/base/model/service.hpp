@@ -16,6 +16,7 @@
 #include "coord/base/parsed.hpp"
 #include "coord/base/path_component.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -84,6 +85,7 @@ struct ServiceDefinition {
     bool ephemeral = false;               // it is deregistered when nothing listens on its port
     // A user who lacks the right `register NAME`, and so cannot lower the `expect` of others: "1000".
     std::string registered_by = {};
+    std::chrono::milliseconds warm_up{0};  // after a start, its weight rises for this long
     std::vector<CheckDefinition> checks;
 
     bool operator==(const ServiceDefinition&) const = default;
@@ -98,6 +100,18 @@ struct DnsOrigin {
     bool operator==(const DnsOrigin&) const = default;
 };
 
+inline constexpr std::uint16_t all_percent = 100;
+
+// The group in which the split of its service puts an instance: see catalog/split.hpp.
+struct SplitGroup {
+    std::string tag;            // in lower case; empty: it has none of the split's tags
+    std::uint16_t percent = 0;  // of the new connections, for the whole group
+    bool draws_address = false;
+    std::int64_t version = 0;  // of the split
+
+    bool operator==(const SplitGroup&) const = default;
+};
+
 // The content of the znode /services/<name>/<id>@<node>.
 struct InstanceRecord {
     ServiceDefinition service;  // without its checks
@@ -110,6 +124,9 @@ struct InstanceRecord {
     // No agent owns it: it was registered through the catalog, or by another program (Curator).
     bool external = false;
     std::optional<DnsOrigin> dns = {};
+    std::optional<std::uint16_t> warm_up_percent = {};  // of its weight, while it warms up
+    // The catalog sets it. It is read only from the znodes of other sites' instances.
+    std::optional<SplitGroup> group = {};
 
     bool operator==(const InstanceRecord&) const = default;
 };
@@ -191,6 +208,7 @@ constexpr auto fields_of(const ServiceDefinition*) {
         Field{&S::expect, {"expect", "Expect", "expect"}, {.max = 65535, .optional = true}},
         Field{&S::ephemeral, {"ephemeral", "Ephemeral", "ephemeral"}, {.optional = true}},
         Field{&S::registered_by, {.znode = "registeredBy"}, {.optional = true}},
+        Field{&S::warm_up, {"warm_up", "WarmUp", "warmUp"}, {.optional = true}},
     };
 }
 
@@ -211,6 +229,15 @@ constexpr auto fields_of(const DnsOrigin*) {
     };
 }
 
+constexpr auto fields_of(const SplitGroup*) {
+    return std::tuple{
+        Field{&SplitGroup::tag, {.znode = "tag"}},
+        Field{&SplitGroup::percent, {.znode = "percent"}, {.max = all_percent}},
+        Field{&SplitGroup::draws_address, {.znode = "dns"}},
+        Field{&SplitGroup::version, {.znode = "version"}},
+    };
+}
+
 constexpr auto fields_of(const InstanceRecord*) {
     return std::tuple{
         Field{&InstanceRecord::node, {.znode = "node"}},
@@ -220,6 +247,9 @@ constexpr auto fields_of(const InstanceRecord*) {
         Field{&InstanceRecord::drain, {.znode = "drain"}},
         Field{&InstanceRecord::external, {.znode = "external"}},
         Field{&InstanceRecord::dns, {.znode = "dns"}},
+        Field{&InstanceRecord::warm_up_percent, {.znode = "warmUpPercent"},
+              {.max = all_percent, .min = 1, .optional = true}},
+        Field{&InstanceRecord::group, {.znode = "splitGroup"}, {.optional = true}},
     };
 }
 
@@ -253,6 +283,8 @@ constexpr auto fields_of(const NodeRecord*) {
 Health aggregate(const InstanceRecord& instance, const NodeRecord* node);
 // The health of the node itself.
 Health aggregate(const NodeRecord& node);
+// Whether the node has an agent of a release before this one, such as "0.6.0".
+bool is_older_than(const NodeRecord& node, const char* release);
 
 // Fields of a check that may hold credentials (see Secrets) stay on the agent that runs the check.
 // They are written only for external records, whose checks another program runs. Outputs are
@@ -323,6 +355,7 @@ inline constexpr std::size_t service_bytes_max = 64U << 10U;  // as JSON, withou
 inline constexpr std::size_t outputs_bytes_max = 96U << 10U;  // of a record's checks together
 inline constexpr std::size_t conditions_max = 16;             // of a node
 inline constexpr std::size_t condition_bytes_max = 200;       // its name, and its text
+inline constexpr std::chrono::hours warm_up_max{24};
 
 // Sets omitted fields: the service's id, its checks' ids and names, and their service_id.
 void complete(ServiceDefinition& service);

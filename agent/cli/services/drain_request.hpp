@@ -22,7 +22,7 @@ inline constexpr std::chrono::milliseconds asking_pause{200};
 
 // The target is a service by its id, the services of a unit, all of a host, or a site.
 struct DrainOptions {
-    std::string command;  // "drain", "undrain"
+    std::string command;  // "drain", "undrain", "split"
     std::string http_addr;
     std::string id;
     std::string node;

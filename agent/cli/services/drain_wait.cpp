@@ -24,71 +24,6 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds published_within{5};
-constexpr std::chrono::seconds wait_after_caches{5};  // unless --wait is given
-
-std::string format_waits(const DrainedTarget& target) {
-    std::string waits;
-    for (const auto& one : target.waits) waits += (waits.empty() ? "" : "; ") + one;
-    return waits;
-}
-
-// Waits until the other sites have confirmed a drain, and then for their DNS caches.
-class SiteWait {
-public:
-    // `site`: the agent's answer, if a whole site is drained.
-    explicit SiteWait(const std::optional<DrainedTarget>& site) {
-        if (site && !site->asks_sites) caches_expire_ += site->ttl;
-    }
-
-    void add_waits(const DrainOptions& options, Clock::time_point give_up, DrainedTarget& to) {
-        if (to.asks_sites && !is_confirmed_) confirm(options, give_up, to);
-        const auto left =
-            std::chrono::ceil<std::chrono::milliseconds>(caches_expire_ - Clock::now());
-        if (left <= to.cached) return;
-        if (to.cached.count() == 0)
-            to.waits.push_back("DNS caches, for " +
-                               net::short_duration(std::chrono::ceil<std::chrono::seconds>(left)));
-        to.cached = left;
-    }
-
-    // A silent site spoils only the drain of a whole site. Returns the exit code.
-    [[nodiscard]] int conclude(const Console& console, const DrainOptions& options) const {
-        if (silent_.empty()) return exit_ok;
-        const auto text =
-            "clients may still come from sites that are stale or lost: " + join(silent_);
-        if (options.is_site)
-            return complain(console, "drain", {exit_late, "it stays drained, but " + text});
-        console.err << "roster drain: warning: " << printable(text) << "\n";
-        return exit_ok;
-    }
-
-private:
-    void confirm(const DrainOptions& options, Clock::time_point give_up, DrainedTarget& to) {
-        // The response must arrive before systemd ends the unit.
-        const auto end = options.end ? std::min(give_up, *options.end - asking_pause) : give_up;
-        const auto left = std::chrono::floor<std::chrono::milliseconds>(end - Clock::now());
-        const auto path = "/v1/roster/site-confirmation?within=" +
-                          std::to_string(std::max(left, asking_pause).count()) + "ms";
-        const auto answer =
-            read_object(send_in_time(options, "PUT", path), [&](const JsonReader& in) {
-                silent_ = read_texts(in, "Silent");
-                return read_texts(in, "Waiting");
-            });
-        if (const auto* failure = std::get_if<ApiFailure>(&answer))
-            return to.waits.push_back("other sites, which cannot be asked: " + failure->message);
-        for (const auto& site : std::get<0>(answer))
-            to.waits.push_back("site " + site + ", which has not confirmed the drain");
-        is_confirmed_ = std::get<0>(answer).empty();
-        if (is_confirmed_)
-            caches_expire_ = Clock::now() + to.ttl;
-        else if (!silent_.empty())
-            to.waits.push_back("sites that are stale or lost: " + join(silent_));
-    }
-
-    bool is_confirmed_ = false;
-    std::vector<std::string> silent_;
-    Clock::time_point caches_expire_ = Clock::now();
-};
 
 int complain_of_unpublished(const Console& console,
                             const DrainOptions& options,
@@ -102,14 +37,70 @@ int complain_of_unpublished(const Console& console,
                          " has yet to publish it. See 'roster status'"});
 }
 
-void warn_of_stale_hosts(const Console& console, const DrainedTarget& target) {
-    if (target.stale_hosts.empty()) return;
-    console.err << "roster drain: warning: clients may still come from hosts that cannot update "
-                   "their virtual addresses: "
-                << printable(join(target.stale_hosts)) << "\n";
+}  // namespace
+
+std::string format_waits(const DrainedTarget& target) {
+    std::string waits;
+    for (const auto& one : target.waits) waits += (waits.empty() ? "" : "; ") + one;
+    return waits;
 }
 
-}  // namespace
+void warn_of_stale_hosts(const Console& console,
+                         const DrainOptions& options,
+                         const DrainedTarget& target) {
+    if (target.stale_hosts.empty()) return;
+    complain(console,
+             options.command,
+             {exit_ok,
+              "warning: clients may still come from hosts that cannot update their virtual "
+              "addresses: " +
+                  join(target.stale_hosts)});
+}
+
+SiteWait::SiteWait(const std::optional<DrainedTarget>& in_force) {
+    if (in_force && !in_force->asks_sites) caches_expire_ += in_force->ttl;
+}
+
+void SiteWait::add_waits(const DrainOptions& options,
+                         Clock::time_point give_up,
+                         DrainedTarget& to) {
+    if (to.asks_sites && !is_confirmed_) confirm(options, give_up, to);
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(caches_expire_ - Clock::now());
+    if (left <= to.cached) return;
+    if (to.cached.count() == 0)
+        to.waits.push_back("DNS caches, for " +
+                           net::short_duration(std::chrono::ceil<std::chrono::seconds>(left)));
+    to.cached = left;
+}
+
+int SiteWait::conclude(const Console& console, const DrainOptions& options) const {
+    if (silent_.empty()) return exit_ok;
+    const auto text = "clients may still come from sites that are stale or lost: " + join(silent_);
+    if (options.is_site)
+        return complain(console, "drain", {exit_late, "it stays drained, but " + text});
+    return complain(console, options.command, {exit_ok, "warning: " + text});
+}
+
+void SiteWait::confirm(const DrainOptions& options, Clock::time_point give_up, DrainedTarget& to) {
+    // The response must arrive before systemd ends the unit.
+    const auto end = options.end ? std::min(give_up, *options.end - asking_pause) : give_up;
+    const auto left = std::chrono::floor<std::chrono::milliseconds>(end - Clock::now());
+    const auto path = "/v1/roster/site-confirmation?within=" +
+                      std::to_string(std::max(left, asking_pause).count()) + "ms";
+    const auto answer = read_object(send_in_time(options, "PUT", path), [&](const JsonReader& in) {
+        silent_ = read_texts(in, "Silent");
+        return read_texts(in, "Waiting");
+    });
+    if (const auto* failure = std::get_if<ApiFailure>(&answer))
+        return to.waits.push_back("other sites, which cannot be asked: " + failure->message);
+    for (const auto& site : std::get<0>(answer))
+        to.waits.push_back("site " + site + ", which has not confirmed the " + options.command);
+    is_confirmed_ = std::get<0>(answer).empty();
+    if (is_confirmed_)
+        caches_expire_ = Clock::now() + to.ttl;
+    else if (!silent_.empty())
+        to.waits.push_back("sites that are stale or lost: " + join(silent_));
+}
 
 int wait_until_published(const Console& console, const DrainOptions& options) {
     constexpr int forbidden = 403;  // The question needs more rights than the drain.
@@ -121,7 +112,7 @@ int wait_until_published(const Console& console, const DrainOptions& options) {
         const auto* failure = std::get_if<ApiFailure>(&answer);
         const auto* target = std::get_if<DrainedTarget>(&answer);
         if (target != nullptr && !target->is_unpublished && !target->is_core_away) {
-            warn_of_stale_hosts(console, *target);
+            warn_of_stale_hosts(console, options, *target);
             return exit_ok;
         }
         if (failure != nullptr && failure->status == forbidden)
@@ -156,7 +147,7 @@ int wait_for_clients(const Console& console,
         auto& target = std::get<DrainedTarget>(answer);
         sites.add_waits(options, give_up, target);
         if (target.waits.empty()) {
-            warn_of_stale_hosts(console, target);
+            warn_of_stale_hosts(console, options, target);
             return sites.conclude(console, options);
         }
         const auto now = Clock::now();

@@ -94,6 +94,7 @@ std::string find_fault_from_afar(const MachineRegistration& wanted, const std::s
     for (const auto& service : wanted.services) {
         if (service.ephemeral || !service.unit.empty())
             return "without an agent, a service can neither be ephemeral nor follow a unit";
+        if (service.warm_up.count() > 0) return "without an agent, a service cannot warm up";
         if (auto fault = validate(service); !fault.empty()) return fault;
     }
     for (const auto& check : wanted.checks)

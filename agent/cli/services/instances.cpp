@@ -29,6 +29,8 @@ std::string health_of(const std::vector<CheckState>& checks) {
 
 void read_selection(const JsonReader& selection, Instance& instance) {
     instance.why = selection.text("Why");
+    if (const auto* share = selection.find("Share"); share != nullptr && share->is_number())
+        instance.share = share->to_number<double>();
     if (selection.text("Rule") == "chosen") return;
     instance.rule = selection.text("Rule");
     instance.since_ms = selection.number("SinceMs");

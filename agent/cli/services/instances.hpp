@@ -30,7 +30,8 @@ struct Instance {
     std::string why = {};
     std::int64_t since_ms = 0;
     std::int64_t until_ms = 0;
-    std::string site = {};  // only for a service that fails over
+    std::string site = {};             // only for a service that fails over
+    std::optional<double> share = {};  // percent of the new connections, with a split or a warm-up
 
     bool operator==(const Instance&) const = default;
 };

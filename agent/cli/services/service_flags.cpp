@@ -150,6 +150,8 @@ std::variant<ServiceDefinition, ApiFailure> read_service(const ServiceFlags& fla
     auto service = flags.definition;
     auto wrong = read_meta(flags.meta, service);
     if (wrong.empty()) wrong = read_checks(flags, service.checks);
+    if (wrong.empty() && !flags.warm_up.empty())
+        wrong = read_duration("--warm-up", flags.warm_up, service.warm_up);
     if (!wrong.empty()) return ApiFailure{exit_usage, std::move(wrong)};
     return service;
 }
@@ -183,6 +185,11 @@ CLI::Option* add_service_flags(CLI::App& command, ServiceFlags& flags) {
                     "The instance's share of the clients, relative to other instances (default: 1)")
         ->type_name("WEIGHT")
         ->transform(whole_number(1, 65535));
+    command
+        .add_option("--warm-up",
+                    flags.warm_up,
+                    "After each start of the instance, let its weight rise over this time")
+        ->type_name("DURATION");
     command.add_flag("--ephemeral",
                      service.ephemeral,
                      "Deregister the instance when its port has been closed for 10s");

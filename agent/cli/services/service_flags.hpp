@@ -31,6 +31,7 @@ struct ServiceFlags {
     std::string interval;
     std::string timeout;
     std::string start_period;
+    std::string warm_up;
 };
 
 // Returns the option --name.

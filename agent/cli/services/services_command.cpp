@@ -7,9 +7,12 @@
 #include "agent/cli/moment.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/changes.hpp"
+#include "agent/cli/services/client_tables.hpp"
 #include "agent/cli/services/instances.hpp"
 #include "agent/cli/table.hpp"
 #include "coord/base/encoding.hpp"
+
+#include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -179,36 +182,6 @@ int print_past(const Console& console, const ServicesOptions& options) {
     return exit_ok;
 }
 
-Row read_client(const JsonReader& in) {
-    const auto user = in.text("User");
-    return {in.text("Node"),
-            user.empty() ? "(others)" : or_dash(in.text("Unit")),
-            or_dash(user),
-            std::to_string(in.number("Connections"))};
-}
-
-int print_clients(const Console& console, const ServicesOptions& options) {
-    const auto reply = ApiClient(options.http_addr)
-                           .get("/v1/roster/clients/" + coord::percent_encode(options.name));
-    auto read = read_object(reply, [](const JsonReader& in) {
-        require(in, "Clients");
-        return std::pair(read_list(in, "Clients", read_client), in.text("Why"));
-    });
-    if (const auto* failure = std::get_if<ApiFailure>(&read))
-        return complain(console, "services", *failure);
-    warn_if_partial(console, "services", reply);
-    auto& [rows, why] = std::get<0>(read);
-    if (options.json) {
-        print_json(console, reply);
-    } else if (!rows.empty()) {
-        rows.insert(rows.begin(), {"NODE", "UNIT", "USER", "CONNECTIONS"});
-        console.out << format_table(std::move(rows));
-    } else if (why.empty()) {
-        console.out << "No program is connected to " << printable(options.name) << " now.\n";
-    }
-    return why.empty() ? exit_ok : complain(console, "services", {exit_failed, why});
-}
-
 void print_virtual_name(const Console& console, const net::HttpReply& reply) {
     const auto name = reply.find("X-Roster-Virtual-Name");
     if (name.empty()) return;
@@ -276,9 +249,13 @@ std::vector<Row> make_instance_rows(const Console& console,
     const bool has_remarks = std::any_of(instances.begin(), instances.end(), [](const auto& one) {
         return !one.rule.empty() || !one.why.empty();
     });
+    const bool has_shares =
+        std::ranges::any_of(instances, [](const auto& one) { return one.share.has_value(); });
+    if (has_shares) rows.front().emplace_back("SHARE");
     if (has_remarks) rows.front().emplace_back("REMARK");
     for (const auto& instance : instances) {
         rows.push_back(row_of(console, instance));
+        if (has_shares) rows.back().push_back(fmt::format("{:.3g}%", instance.share.value_or(0)));
         if (!instance.rule.empty() || !instance.why.empty())
             rows.back().push_back(remark_on(console, instance));
     }
@@ -299,7 +276,8 @@ void warn_if_old_or_silent(const Console& console,
 }
 
 int print_instances(const Console& console, const ServicesOptions& options) {
-    if (options.clients) return print_clients(console, options);
+    if (options.clients)
+        return print_clients(console, options.http_addr, options.name, options.json);
     if (!options.at.empty()) return print_past(console, options);
     const auto reply = ask_instances(options);
     const auto read = read_instances(options, reply);
@@ -460,13 +438,15 @@ Examples:
                    "With --connections: close the connections to instances that are critical or in "
                    "maintenance; needs root")
         ->needs(connections);
-    auto* clients = command
-                        ->add_flag("--clients",
-                                   options->clients,
-                                   "Ask all hosts which of their units are connected to SERVICE")
-                        ->needs(name)
-                        ->excludes(passing)
-                        ->excludes(connections);
+    auto* clients =
+        command
+            ->add_flag(
+                "--clients",
+                options->clients,
+                "Ask all hosts who uses SERVICE: connected units, sinks, and the last lookups")
+            ->needs(name)
+            ->excludes(passing)
+            ->excludes(connections);
     command
         ->add_option("--at",
                      options->at,

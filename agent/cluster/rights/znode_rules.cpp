@@ -80,6 +80,7 @@ struct Place {
                        "orders",
                        "files",
                        "expected",
+                       "splits",
                        "virtual",
                        "sites",
                        "links",

@@ -14,6 +14,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <malloc.h>
 #include <random>
@@ -83,6 +84,12 @@ struct Catalog::State : std::enable_shared_from_this<State> {
                   {.put = [this](const auto& znode) { tree.put_drained(znode); },
                    .removed = [this](auto path, auto zxid) { tree.removed_drained(path, zxid); },
                    .settled = [this](auto zxid) { settled(zxid); }}),
+          splits(client,
+                 std::string(splits_root),
+                 1,
+                 {.put = [this](const auto& znode) { tree.put_split(znode); },
+                  .removed = [this](auto path, auto zxid) { tree.removed_split(path, zxid); },
+                  .settled = [this](auto zxid) { settled(zxid); }}),
           views({fail_back_of(options.node),
                  [this](auto name) { return tree.find_service(name); },
                  [this](const auto& name) { return chosen && chosen->is_unread(name); }}),
@@ -126,8 +133,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     }
     void settled(coord::Zxid zxid) {
         if (chosen) chosen->settle();
-        if (!services.synced() || !nodes.synced() || !drained.synced() || !of_sites.synced())
-            return;
+        if (!std::ranges::all_of(caches, &coord::TreeCache::synced) || !of_sites.synced()) return;
         has_read_all = has_read_all || !chosen || chosen->is_complete();
         if (!has_read_all) return;
         told = std::max(told, zxid);
@@ -168,8 +174,8 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     void publish() {
         is_held_back = false;
         held_back.cancel();
-        const auto changed_at =
-            std::max({services.changed_at(), nodes.changed_at(), drained.changed_at()});
+        coord::Zxid changed_at{};
+        for (const auto* cache : caches) changed_at = std::max(changed_at, cache->changed_at());
         of_sites.hand_over();
         tree.settled(told, changed_at, idle(), Clock::now());
         show(views.take_changes(Clock::now()));
@@ -195,9 +201,9 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         zxid = std::max(zxid, removed_at);  // see other_half_until()
         coord::Result<void> reached;
         // The first step of a chosen part may only tell that a wanted service exists.
-        std::vector caches{&services, &nodes, &drained};
-        if (chosen) caches.insert(caches.begin(), &services);
-        for (auto* cache : caches) {
+        std::vector awaited(caches.begin(), caches.end());
+        if (chosen) awaited.insert(awaited.begin(), &services);
+        for (auto* cache : awaited) {
             const auto left =
                 std::chrono::duration_cast<std::chrono::milliseconds>(deadline - Clock::now());
             reached = co_await cache->reached(zxid, left);
@@ -205,7 +211,7 @@ struct Catalog::State : std::enable_shared_from_this<State> {
         }
         co_return reached;
     }
-    [[nodiscard]] bool idle() const { return services.idle() && nodes.idle() && drained.idle(); }
+    [[nodiscard]] bool idle() const { return std::ranges::all_of(caches, &coord::TreeCache::idle); }
 
     coord::Client& client;
     boost::asio::io_context& io;
@@ -215,6 +221,8 @@ struct Catalog::State : std::enable_shared_from_this<State> {
     coord::TreeCache services;
     coord::TreeCache nodes;
     coord::TreeCache drained;
+    coord::TreeCache splits;
+    const std::array<coord::TreeCache*, 4> caches{&services, &nodes, &drained, &splits};
     std::optional<ChosenPart> chosen;
     SiteViews views;
     SiteCaches of_sites;
@@ -267,16 +275,12 @@ void Catalog::save(SavedCatalog& to) const {
 
 void Catalog::start() {
     assert(state_->owner.here());
-    state_->services.start();
-    state_->nodes.start();
-    state_->drained.start();
+    for (auto* cache : state_->caches) cache->start();
     state_->of_sites.start();
 }
 
 void Catalog::stop() {
-    state_->services.stop();
-    state_->nodes.stop();
-    state_->drained.stop();
+    for (auto* cache : state_->caches) cache->stop();
     state_->of_sites.stop();
     state_->is_held_back = false;
     state_->held_back.cancel();

@@ -2,7 +2,7 @@
 // The current registrations of the whole cluster, or of a chosen part: an immutable view per
 // service and per node.
 //
-// Fed by:  TreeCaches of services, nodes and drains, whose watches report each znode that changed.
+// Fed by:  TreeCaches of services, nodes, drains and splits, whose watches report each change.
 // Read by: dns, http, Journal, LeaseReaper, through Publications.
 // Thread:  agent. A published view is immutable and may be read on any thread.
 // Holds:   the catalog changes only because a watch fired. The index only grows. A service is

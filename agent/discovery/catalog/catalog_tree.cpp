@@ -101,8 +101,18 @@ Parsed<NodeView> read_node_view(const std::string& name, const coord::CachedZnod
             {}};
 }
 
+Parsed<Split> read_split(const std::string& service, const coord::CachedZnode& znode) {
+    if (service != fold_case(service)) return {std::nullopt, "its name is not in lower case"};
+    auto read = decode_split(znode.data);
+    if (!read.value) return read;
+    read.value->version = static_cast<std::int64_t>(znode.stat.mzxid);
+    read.value->since_ms = znode.stat.mtime;
+    return read;
+}
+
 }  // namespace
 
+// The mirror of the splits has room for what several servers add at the same moment.
 CatalogTree::CatalogTree(CatalogOptions options)
     : options_(std::move(options)),
       guard_(options_.guard),
@@ -110,7 +120,8 @@ CatalogTree::CatalogTree(CatalogOptions options)
       nodes_({.read = read_node_view,
               .malformed = skipped_,
               .entries_max = options_.nodes_max,
-              .over_limit = over_limit_}) {}
+              .over_limit = over_limit_}),
+      split_mirror_({.read = read_split, .malformed = skipped_, .entries_max = 2 * splits_max}) {}
 
 // ---- watch events
 
@@ -145,6 +156,7 @@ void CatalogTree::put_instance(const std::string& service, const coord::CachedZn
     skipped_.forget(znode.path);
     if (node_named_) node_named_(read.value->node);
     read.value->service.name = service;  // The path counts, not the name in the data.
+    read.value->group.reset();
     // Release 0.4.0 stored the zeros that mean "not set". Only an SRV record can have the weight 0.
     if (auto& weights = read.value->service.weights; weights.passing == 0 && !read.value->dns)
         weights = {};
@@ -288,6 +300,16 @@ void CatalogTree::removed_drained(std::string_view path, coord::Zxid zxid) {
     change_drains(*node, to_index(zxid));
 }
 
+void CatalogTree::put_split(const coord::CachedZnode& znode) {
+    split_mirror_.put(znode);
+    splits_index_ = std::max(splits_index_, to_index(znode.stat.mzxid));
+}
+
+void CatalogTree::removed_split(std::string_view path, coord::Zxid zxid) {
+    split_mirror_.removed(path);
+    splits_index_ = std::max(splits_index_, to_index(zxid));
+}
+
 bool CatalogTree::set_silent(HostNames hosts, coord::Zxid zxid) {
     std::vector<std::string> changed;
     std::ranges::set_symmetric_difference(hosts, silent_.names, std::back_inserter(changed));
@@ -317,6 +339,23 @@ std::vector<Change<NodeView>> CatalogTree::take_nodes(coord::Zxid zxid) {
         if (node.after && record.drain) guard_.release(record.name);
     }
     return changes;
+}
+
+// Takes the changes of the splits, and marks their services as changed. Returns whether there are any.
+bool CatalogTree::take_splits() {
+    if (split_mirror_.is_published()) return false;
+    split_mirror_.take_changes();
+    const auto before =
+        std::exchange(splits_, std::make_shared<const Splits>(split_mirror_.entries()));
+    std::vector<Splits::value_type> changed;
+    const Splits none;
+    const auto at = std::exchange(splits_index_, {});
+    std::ranges::set_symmetric_difference(
+        before ? *before : none, *splits_, std::back_inserter(changed));
+    for (const auto& [name, split] : changed)
+        for (const auto& spelling : spellings_in_byte_order(services_, name))
+            touch(spelling, at).has_new_split = true;
+    return !changed.empty();
 }
 
 void CatalogTree::list_server(const Change<NodeView>& node, CatalogIndex at) {
@@ -473,6 +512,7 @@ void CatalogTree::settled(coord::Zxid zxid,
                           Guard::TimePoint now) {
     const bool first = !std::exchange(synced_, true) || restored_;
     auto nodes = take_nodes(zxid);
+    const bool has_new_splits = take_splits();
     if (std::exchange(restored_, false)) forget_unconfirmed(zxid);
     for (const auto& service : guard_.take_changed()) touch(service, {});
     for (const auto& service : floor_.tests().take_changed())
@@ -483,7 +523,7 @@ void CatalogTree::settled(coord::Zxid zxid,
         if (view && !view->vacancies.empty()) touch(view->name, {});
     }
     const bool changed = std::exchange(is_directory_new_, false) || !changed_services_.empty() ||
-                         !changed_nodes_.empty();
+                         !changed_nodes_.empty() || has_new_splits;
     changed_at_ = to_index(changed_at);
     exact_ = exact;
     // A pending change may turn out to change nothing. Then the state has become exact: publish
@@ -528,6 +568,7 @@ void CatalogTree::publish(std::shared_ptr<Publication> publication) {
     publication->exact = exact_;
     publication->changed_at = changed_at_;
     publication->directory = directory_;
+    publication->splits = splits_;
     publications_.add();
     for (const auto& subscriber : subscribers_) subscriber(publication);
 }
@@ -576,6 +617,9 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     if (!held.empty()) living = living.changed({}, std::move(held));
     living = floor_.apply(name, std::move(living), before, now);
     living = silent_.mark(std::move(living), before, options_.clock_ms());
+    const auto& grouped =
+        std::exchange(service.has_new_split, false) ? instances_of(nullptr) : before;
+    living = put_into_groups(find_split(splits_.get(), name), std::move(living), grouped);
     auto vacancies = find_vacancies(service.view.get(), living, now);
     if (!vacancies.empty()) vacancies_end_.emplace(vacancies.front().until, name);
     return service.view = std::make_shared<const ServiceView>(
@@ -730,7 +774,8 @@ std::vector<coord::Metric> CatalogTree::metrics() const {
 }
 
 std::optional<CatalogIndex> CatalogTree::exact_at() const {
-    const bool is_published = changed_services_.empty() && nodes_.is_published();
+    const bool is_published =
+        changed_services_.empty() && nodes_.is_published() && split_mirror_.is_published();
     return synced_ && exact_ && is_published ? std::optional(changed_at_) : std::nullopt;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Turns the znodes of services, nodes and drains into views and publications.
+// Turns the znodes of services, nodes, drains and splits into views and publications.
 //
 // Fed by:  Catalog, with each znode that its TreeCaches report.
 // Read by: Catalog.
@@ -12,6 +12,7 @@
 #include "agent/discovery/catalog/listed_instances.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"
 #include "agent/discovery/catalog/silent_instances.hpp"
+#include "agent/discovery/catalog/split.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "coord/recipe/mirror.hpp"
 
@@ -40,8 +41,8 @@ public:
 
     void subscribe(CatalogSubscriber subscriber) { subscribers_.push_back(std::move(subscriber)); }
 
-    // The znode is at most two levels below /services, or a child of /roster/nodes or
-    // /roster/drained.
+    // The znode is at most two levels below /services, or a child of /roster/nodes,
+    // /roster/drained or /roster/splits.
     void put_below_services(const coord::CachedZnode& znode);
     void removed_below_services(std::string_view path, coord::Zxid zxid);
     // Call it before the removals that a full read of /services has found.
@@ -50,6 +51,8 @@ public:
     void removed_node(std::string_view path, coord::Zxid zxid);
     void put_drained(const coord::CachedZnode& znode);
     void removed_drained(std::string_view path, coord::Zxid zxid);
+    void put_split(const coord::CachedZnode& znode);
+    void removed_split(std::string_view path, coord::Zxid zxid);
     // Publishes all changes reported since the last call, as one step. `changed_at`: the newest
     // transaction that touched anything. `exact`: no further change is pending.
     void settled(coord::Zxid zxid, coord::Zxid changed_at, bool exact, Guard::TimePoint now);
@@ -121,6 +124,7 @@ private:
         bool is_dropped = false;     // its instances go, but are not lost
         bool has_listed = false;     // in the view
         bool was_withheld = false;   // since its last view, so its changes may be old
+        bool has_new_split = false;  // since its last view
         // Differences from the view, by znode name; null for a removed instance.
         Names<std::optional<InstanceView>> changes;
         std::set<std::string, std::less<>> changed_nodes;  // of its instances
@@ -136,6 +140,7 @@ private:
     void put_instance(const std::string& service, const coord::CachedZnode& znode);
     void forget_service(const std::string& name, coord::Zxid zxid);
     std::vector<Change<NodeView>> take_nodes(coord::Zxid zxid);
+    bool take_splits();
     void list_server(const Change<NodeView>& node, CatalogIndex at);
     Service& touch(const std::string& service, CatalogIndex at);
     void touch_services_of(std::string_view node, CatalogIndex at);
@@ -225,6 +230,9 @@ private:
         "roster_catalog_over_limit_total",
         "Services, instances and nodes left out because a limit was reached."};
     coord::Mirror<NodeView> nodes_;
+    coord::Mirror<Split> split_mirror_;
+    std::shared_ptr<const Splits> splits_;  // as published
+    CatalogIndex splits_index_{};           // of their changes since
     ListedInstances listed_{metrics_};
     std::vector<std::string> endangered_;
     AgentlessDrains drains_{skipped_};

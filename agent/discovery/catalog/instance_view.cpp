@@ -107,13 +107,14 @@ void InstanceView::replace(const InstanceRecord& changed) {
 
 void InstanceView::set(Reason reason, bool applies) {
     const auto bit = 1U << static_cast<unsigned>(reason);
-    reasons_ = (applies ? reasons_ | bit : reasons_ & ~bit) & 0x3FFU;
+    reasons_ = (applies ? reasons_ | bit : reasons_ & ~bit) & 0x1FFU;
 }
 
 void InstanceView::read_settings() {
     const auto meta = record.meta();
     has_settings_ = has_priority_ = fails_open_ = false;
     priority_ = 1;
+    is_steered_ = record.group() || record.warm_up_percent();
     for (const auto& [key, value] : meta) {
         if (key.starts_with("dns-") || key == listener_key) has_settings_ = true;
         if (key == none_healthy_key) fails_open_ = parse_none_healthy(value).value_or(false);
@@ -121,6 +122,11 @@ void InstanceView::read_settings() {
         has_priority_ = true;
         priority_ = parse_priority(value).value_or(priority_);
     }
+}
+
+bool InstanceView::has_zero_share() const {
+    const auto group = is_steered_ ? record.group() : std::nullopt;
+    return group && group->percent == 0;
 }
 
 bool InstanceView::may_be_failing_wrongly() const {

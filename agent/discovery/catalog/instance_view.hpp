@@ -83,6 +83,10 @@ public:
     [[nodiscard]] bool is_starting() const { return has(Reason::starting); }
     [[nodiscard]] bool is_kept() const { return has(Reason::kept); }
     [[nodiscard]] bool is_silent() const { return has(Reason::silent); }
+    // Its service has a split, or it warms up. So it does not simply have its registered weight.
+    [[nodiscard]] bool is_steered() const { return is_steered_; }
+    // The split of its service gives its group 0 %.
+    [[nodiscard]] bool has_zero_share() const;
     // Only checks that may be wrong keep it out.
     [[nodiscard]] bool may_be_failing_wrongly() const;
     // It would be at least this healthy if its agent did not keep it out for flapping.
@@ -129,7 +133,8 @@ private:
     bool has_settings_ : 1 = false;
     bool has_priority_ : 1 = false;
     bool fails_open_ : 1 = false;
-    unsigned reasons_ : 10 = 0;  // a bit for each Reason
+    bool is_steered_ : 1 = false;
+    unsigned reasons_ : 9 = 0;  // a bit for each Reason
     std::uint16_t priority_ = 1;
 };
 

@@ -19,6 +19,7 @@
 // The file: a line with the format, the SHA-256 of the rest, and the rest in Jute. Instances are
 // stored as in memory (PackedRecord): parsing JSON would take longer than the rest of the start. What
 // other sites have comes last, and only in a linked cluster: release 0.3.0 cannot read that.
+// Releases before 0.6.0 cannot read an instance that is in a split or warms up.
 
 namespace agent::catalog {
 namespace {
@@ -245,7 +246,8 @@ PackedRecord for_earlier_release(const PackedRecord& packed) {
     Packer mark;
     mark.put_number(whole_check_mark);
     const bool may_have_new_check = packed.octets().find(mark.octets()) != std::string_view::npos;
-    if (!packed.expect() && !packed.ephemeral() && !has_author && !may_have_new_check)
+    if (!packed.expect() && !packed.ephemeral() && packed.warm_up().count() == 0 && !has_author &&
+        !may_have_new_check)
         return packed;
     auto record = packed.unpack();
     const CheckDefinition blank;
@@ -255,6 +257,7 @@ PackedRecord for_earlier_release(const PackedRecord& packed) {
     }
     record.service.expect.reset();
     record.service.ephemeral = false;
+    record.service.warm_up = {};
     record.service.registered_by.clear();
     if (record.drain) record.drain->by.clear();
     return {record, packed.znode()};
@@ -349,6 +352,30 @@ SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
     }
     for (const auto& [name, node] : by_name) catalog.nodes.push_back(node);
     return catalog;
+}
+
+void remove_steering(SavedCatalog& catalog) {
+    const auto remove = [](Instances& from) {
+        if (std::ranges::none_of(from, &InstanceView::is_steered)) return;
+        auto instances = from.to_vector();
+        for (auto& instance : instances) {
+            auto record = instance.record.unpack();
+            record.group.reset();
+            record.warm_up_percent.reset();
+            instance.replace(record);
+        }
+        from = std::move(instances);
+    };
+    for (auto& service : catalog.services) {
+        auto copy = *service;
+        remove(copy.instances);
+        service = std::make_shared<const ServiceView>(std::move(copy));
+    }
+    for (auto& whole : catalog.remote) {
+        auto abroad = *whole->abroad;
+        for (auto& part : abroad.parts) remove(part.instances);
+        whole = make_whole(whole->name, std::move(abroad), whole->index);
+    }
 }
 
 std::vector<std::shared_ptr<const ServiceView>> list_whole(const SavedCatalog& catalog) {

@@ -50,6 +50,9 @@ struct SavedCatalog {
 SavedCatalog collect(std::vector<std::shared_ptr<const ServiceView>> services,
                      const std::vector<std::shared_ptr<const NodeView>>& nodes);
 
+// Takes splits and warm-ups out, for a reader of a release before 0.6.0.
+void remove_steering(SavedCatalog& catalog);
+
 // Returns `services`, with the whole view of each that other sites have, and those of other sites alone.
 std::vector<std::shared_ptr<const ServiceView>> list_whole(const SavedCatalog& catalog);
 

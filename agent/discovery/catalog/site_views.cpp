@@ -206,7 +206,8 @@ SiteViews::Published SiteViews::merge(const Published& here, TimePoint now) {
               .changed_at = here->changed_at,
               .services = {},
               .nodes = {},
-              .directory = here->directory};
+              .directory = here->directory,
+              .splits = here->splits};
     add_changes(*merged, now);
     return merged;
 }

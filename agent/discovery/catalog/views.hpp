@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -23,6 +24,8 @@
 namespace agent::catalog {
 
 struct Abroad;
+struct Split;
+using Splits = std::map<std::string, std::shared_ptr<const Split>, std::less<>>;  // see split.hpp
 
 // Instances that have left a zone lately, and that no others have replaced: see vacancies.hpp.
 struct Vacancy {
@@ -83,6 +86,8 @@ struct Publication {
     // Only for readers of all sites. Each stays the same object until it changes.
     std::shared_ptr<const sites::Sites> sites = {};         // null: there are none, and no rules
     std::shared_ptr<const NameList> remote_directory = {};  // as `directory`, of other sites
+    // It stays the same object until it changes. Null: the core has not been read yet.
+    std::shared_ptr<const Splits> splits = {};
 };
 
 inline Publication without_changes(const Publication& publication) {
@@ -96,7 +101,8 @@ inline Publication without_changes(const Publication& publication) {
             .nodes = {},
             .directory = publication.directory,
             .sites = publication.sites,
-            .remote_directory = publication.remote_directory};
+            .remote_directory = publication.remote_directory,
+            .splits = publication.splits};
 }
 
 using CatalogSubscriber = std::function<void(const std::shared_ptr<const Publication>&)>;

@@ -3,6 +3,7 @@
 #include "agent/base/model/tag_check.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/meta_settings.hpp"
+#include "agent/discovery/catalog/split.hpp"
 #include "agent/discovery/connections/endpoints.hpp"
 #include "agent/discovery/verdict/fallback.hpp"
 
@@ -59,6 +60,7 @@ InstanceView without_new_tags(InstanceView own, const InstanceView* listed, bool
         return listed == nullptr || !catalog::has_tag(*listed, tag) || (enters && is_role(tag));
     });
     if (listed != nullptr) keep_priority(listed->record.meta(), record.service.meta);
+    if (listed != nullptr) record.group = listed->record.group();
     own.replace(record);
     if (listed == nullptr) return own;
     own.create_index = listed->create_index;
@@ -78,6 +80,7 @@ auto seen_by_clients(const InstanceView& one) {
                       one.record.ports(),
                       one.record.tagged_addresses(),
                       one.record.weights(),
+                      one.record.warm_up_percent(),
                       one.record.meta(),
                       one.record.tags().size());
 }
@@ -87,8 +90,9 @@ bool has_stand_ins(const catalog::ServiceView* service) {
     return std::ranges::any_of(catalog::instances_of(service), &InstanceView::has_priority);
 }
 
-// An instance that is kept out for flapping is answered if no other is left.
+// An instance that is kept out for flapping, or has 0 %, is answered if no other is left.
 bool is_in_reserve(const verdict::Choice& choice, const verdict::Question& question) {
+    if (choice.rule == verdict::Rule::zero_share) return true;
     return choice.rule == verdict::Rule::critical && choice.site == nullptr &&
            fallback_of(*choice.instance, question) == verdict::Fallback::flapping;
 }
@@ -129,6 +133,8 @@ LocalAnswers::add_own(const std::string& name, const View& service, Own& own) co
                                  : shown && seen_by_clients(*shown) == seen_by_clients(*listed);
         at = is_same ? own.erase(at) : std::next(at);
         if (is_same || (enters && (!may_enter || now->has_priority()))) continue;
+        // Only the catalog knows in which group of a split a new instance would be.
+        if (listed == nullptr && catalog::split_version(instances_of(service.get())) != 0) continue;
         if (listed != nullptr) edit.goes.push_back(listed);
         if (shown) edit.comes.push_back(*shown);
     }

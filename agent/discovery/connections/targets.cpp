@@ -50,7 +50,8 @@ std::optional<RankedTarget> rank_target(const verdict::Choice& choice,
                                         const TargetRules& rules) {
     // The instance that has taken its place may lack an IPv4 address, or this port.
     const bool is_silent = choice.rule == verdict::Rule::silent;
-    if (!is_silent && (!is_in(choice.rule) || choice.rule == verdict::Rule::stand_by))
+    const bool is_spare = is_silent || choice.rule == verdict::Rule::zero_share;
+    if (!is_spare && (!is_in(choice.rule) || choice.rule == verdict::Rule::stand_by))
         return std::nullopt;
     const auto& instance = *choice.instance;
     boost::system::error_code other;
@@ -58,13 +59,12 @@ std::optional<RankedTarget> rank_target(const verdict::Choice& choice,
     if (other || rules.range.contains(ipv4.to_uint())) return std::nullopt;
     // Of another site's instance, only its own addresses have been checked.
     if (choice.site != nullptr && !at.address.empty()) return std::nullopt;
-    const auto weight = verdict::weight_of(instance);
     const auto& unreachable = rules.unreachable.endpoints;
     const bool is_unreachable = unreachable.contains({ipv4, at.port}) ||
                                 unreachable.contains({ipv4, instance.record.port()});
     return RankedTarget{
-        {ipv4.to_uint(), at.port, std::max<std::uint16_t>(weight, 1)},
-        {is_unreachable || is_silent, is_silent ? UINT16_MAX : choice.priority, weight == 0}};
+        {ipv4.to_uint(), at.port, std::max<std::uint16_t>(choice.weight, 1)},
+        {is_unreachable || is_silent, is_spare ? UINT16_MAX : choice.priority, choice.weight == 0}};
 }
 
 std::optional<RankedTarget> rank_target(const verdict::Choice& choice, const TargetRules& rules) {
@@ -77,8 +77,7 @@ std::string explain_unused(const verdict::Choice& choice, bool is_usable) {
     if (!verdict::is_in(choice.rule))
         return std::string(format(choice.rule)) + ": " + verdict::explain(choice);
     if (!is_usable) return "it has no IPv4 address outside connections.range";
-    return verdict::weight_of(*choice.instance) == 0 ? "its weight is 0"
-                                                     : "this host's zone comes first";
+    return choice.weight == 0 ? "its weight is 0" : "this host's zone comes first";
 }
 
 bool is_stopping(const catalog::InstanceView& instance) {

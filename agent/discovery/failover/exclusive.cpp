@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstring>
 #include <tuple>
 #include <utility>
 
@@ -126,10 +125,7 @@ Agreement find_agreement(const ActiveSite& active, const sites::Sites& sites) {
     return agreement;
 }
 
-bool ignores_exclusive_rules(const NodeRecord& host) {
-    return !host.external && !host.version.empty() &&
-           ::strverscmp(host.version.c_str(), "0.5.0") < 0;
-}
+bool ignores_exclusive_rules(const NodeRecord& host) { return is_older_than(host, "0.5.0"); }
 
 std::string describe(const ActiveSite& active) {
     return fmt::format("{} {}, as {} in {}{}{}",

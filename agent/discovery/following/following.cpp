@@ -129,6 +129,7 @@ struct Following::State : std::enable_shared_from_this<State> {
         net::HttpRequest request;
         request.url = std::string(excerpt_route) + "?of=" + coord::percent_encode(subject.text()) +
                       "&" + with_sites_parameter;
+        request.header.emplace_back(steering_header, "1");
         if (self->has_written()) request.header.emplace_back(catch_up_header, "1");
         if (self->is_connected) request.header.emplace_back(net::needs_core_header, "1");
         request.timeout = excerpt_patience;

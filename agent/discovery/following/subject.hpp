@@ -56,6 +56,8 @@ inline constexpr std::size_t subject_bytes_max = 1024;  // of its name
 inline constexpr std::string_view excerpt_route = "/v1/roster/excerpt";
 // With this parameter, also with other sites. Release 0.3.0 could not read those.
 inline constexpr const char* with_sites_parameter = "sites";
+// With this header, also with splits and warm-ups. Release 0.5.0 could not read those.
+inline constexpr const char* steering_header = "X-Roster-Steering";
 // With this header, it first catches up with the core: a client reads what it has just written.
 inline constexpr const char* catch_up_header = "X-Roster-Catch-Up";
 

@@ -1,6 +1,7 @@
 #include "agent/discovery/gate/rule.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
+#include "agent/discovery/verdict/weights.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -140,10 +141,11 @@ private:
         const auto out = list_reserved(service);
         std::set<Place> serving;
         const auto view = situation_.find_service(service.name);
+        const verdict::Capacity capacity(catalog::instances_of(view.get()));
         for (const auto& instance : catalog::instances_of(view.get())) {
             const Place place{instance.record.node(), instance.record.id()};
-            if (out.contains(place) && instance.counts_as_capacity()) serving.insert(place);
-            if (!is_other(place) || !instance.counts_as_capacity() || out.contains(place) ||
+            if (out.contains(place) && capacity.has(instance)) serving.insert(place);
+            if (!is_other(place) || !capacity.has(instance) || out.contains(place) ||
                 out.contains({place.first, ""}) || whole_hosts_.contains(place.first))
                 continue;
             const auto age = age_at(instance.changed_at, situation_.steady);

@@ -6,6 +6,7 @@
 #include <boost/asio/ip/address.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <numeric>
 #include <utility>
@@ -48,7 +49,26 @@ std::optional<std::string> repeat_all(const LinkAddresses& addresses) {
     return text;
 }
 
-// Draws as many addresses as fit: at equal distances along the sum of all weights, from a random
+// Returns the number of places, `fitting` at most, for which the addresses need the least rounding.
+// A canary with 5 % gets exactly one of 20 places, but now one and now two of 30.
+std::uint64_t
+count_places(const LinkAddresses& addresses, std::uint64_t total, std::uint64_t fitting) {
+    const auto error_with = [&](std::uint64_t places) {
+        double error = 0;
+        for (const auto& [address, weight] : addresses) {
+            const auto exact = static_cast<double>(weight * places) / static_cast<double>(total);
+            const auto part = exact - std::floor(exact);
+            error += part * (1 - part) / (exact * exact);
+        }
+        return error;
+    };
+    auto best = fitting;
+    for (auto places = fitting - 1; places > std::max(addresses.size(), fitting / 2); --places)
+        if (error_with(places) < error_with(best)) best = places;
+    return best;
+}
+
+// Draws about as many addresses as fit: at equal distances along the sum of all weights, from a random
 // start. So each address appears in proportion to its weight, rounded up or down, and exactly so on
 // average.
 std::string draw(const LinkAddresses& addresses, std::minstd_rand& random) {
@@ -58,7 +78,7 @@ std::string draw(const LinkAddresses& addresses, std::minstd_rand& random) {
         total += weight;
         longest = std::max(longest, address.size());
     }
-    const std::uint64_t places = addresses_bytes_max / (1 + longest);
+    const auto places = count_places(addresses, total, addresses_bytes_max / (1 + longest));
     const auto start = std::uniform_int_distribution<std::uint64_t>(0, total - 1)(random);
     std::string text;
     std::uint64_t sum = 0;
@@ -143,7 +163,7 @@ LinkAddresses NameLinkTable::answer_of(const Service& service) const {
         if (!verdict::is_first(choice.rule)) continue;
         for (const auto& text : catalog::lan_addresses(*choice.instance)) {
             const auto address = answered_address(text);
-            if (!address.empty()) addresses[address] += verdict::weight_of(*choice.instance);
+            if (!address.empty()) addresses[address] += choice.weight;
             // DNS may answer with the node's address instead: see dns/names/alias_loops.hpp.
             else if (fold_case(text).find(rules_.domain) != std::string::npos)
                 return {};

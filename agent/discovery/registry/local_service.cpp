@@ -62,6 +62,7 @@ std::string encode(const LocalService& service, const std::optional<Drain>& drai
     if (seen.renewed_ms != 0) out.put("renewedMs", seen.renewed_ms);
     if (seen.has_expired) out.put("expired", true);
     if (service.overridden_tags) out.put("overriddenTags", *service.overridden_tags);
+    if (!service.warm_at.empty()) out.put("warmAt", service.warm_at);
     put_maintenance(out, drain);
     return out.finish();
 }
@@ -93,6 +94,7 @@ Parsed<SavedService> decode_service(std::string_view json) {
                          .renewed_ms = in.number("renewedMs"),
                          .has_expired = in.flag("expired", false)};
     service.overridden_tags = in.get<decltype(service.overridden_tags)>("overriddenTags");
+    service.warm_at = in.text("warmAt");
     mend_addresses(service.definition);
     // Release 0.4.0 accepted several ports without a default one.
     if (lacks_default_port(service.definition))

@@ -45,6 +45,7 @@ struct LocalService {
     Owner owner = {};  // who registered it last
     SeenPort seen_port = {};
     std::optional<std::vector<std::string>> overridden_tags = {};  // by catalog/register
+    std::string warm_at = {};  // when its warm-up ends, as a BootStamp; empty: that has not begun
 
     // Always false for services that files or units declare: their authors own them.
     [[nodiscard]] bool belongs_to(const Owner& caller) const;

@@ -135,6 +135,10 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     if (is_new) count(local.owner, 1, 0);
     if (!service.enable_tag_override || service.tags != local.definition.tags)
         local.overridden_tags.reset();
+    // An instance that gets the setting while it serves is warm already.
+    if (!is_new && local.definition.warm_up.count() == 0 && service.warm_up.count() > 0)
+        local.warm_at = to_string(boot_clock_());
+    has_warm_ups_ = has_warm_ups_ || service.warm_up.count() > 0;
     local.definition = std::move(service);
     const bool was_of_container = std::exchange(local.source, source) == Source::container;
     services_.put(id, local);
@@ -216,6 +220,7 @@ void Registrations::erase_service(const std::string& id) {
     leave(path_of(service));
     count(service.owner, -1, 0);
     services_.erase(id);
+    warming_.erase(id);
     changes_.keys.insert(to_key(service_key, id));
 }
 

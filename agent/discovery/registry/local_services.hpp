@@ -12,6 +12,7 @@
 #include "agent/base/model/service.hpp"
 #include "agent/discovery/registry/drained.hpp"
 #include "agent/discovery/registry/local_service.hpp"
+#include "agent/discovery/registry/warm_up.hpp"
 #include "coord/client/ephemeral_room.hpp"
 
 #include <chrono>
@@ -147,6 +148,10 @@ public:
     // The paths of the znodes with outdated outputs.
     [[nodiscard]] std::set<std::string> take_stale_outputs();
 
+    // Takes the steps of warm-ups that are due.
+    void raise_weights();
+    [[nodiscard]] std::optional<std::chrono::milliseconds> time_to_next_weight() const;
+
     Changes take_changes();
     // Returns the content that the znode should have; nothing if it should not exist. The content
     // counts as published from now on.
@@ -203,6 +208,7 @@ private:
     void apply_checks(const std::vector<Check>& checks, ServiceDefinition& service) const;
     void drain_node();
     void refresh_node_checks();
+    void follow_warm_up(LocalService service);
     [[nodiscard]] std::optional<LocalService> find_service_at(std::string_view path) const;
     template <class Record>
     [[nodiscard]] Record for_others(Record record) const;
@@ -223,6 +229,8 @@ private:
     WithheldTags withheld_tags_;
     std::map<std::string, Check> unreachable_;       // by service id
     std::map<std::string, std::string> restarting_;  // address and port, by service id
+    std::map<std::string, WarmUpStep> warming_;      // by service id
+    bool has_warm_ups_ = false;                      // Any service has had that setting.
     std::size_t services_max_;
     std::size_t checks_max_;
     coord::EphemeralRoom room_;

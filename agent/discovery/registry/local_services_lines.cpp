@@ -108,6 +108,7 @@ std::string Registrations::restore_service(const std::string& key, std::string_v
     const auto id = service.definition.id;
     if (key != to_key(service_key, id)) return "it holds another id: " + id;
     path_bytes_ += path_of(service).size();
+    has_warm_ups_ = has_warm_ups_ || service.definition.warm_up.count() > 0;
     services_.put(id, service);
     count(service.owner, 1, 0);
     if (has_maintenance) outdated_.insert(key);

@@ -173,9 +173,41 @@ void Registrations::refresh_node_checks() {
     for (const auto& id : checks_of("")) node_.checks.push_back(checks_.at(id));
 }
 
+void Registrations::follow_warm_up(LocalService service) {
+    const auto id = service.definition.id;
+    auto [warm_at, step] = review_warm_up(
+        service.warm_at, instance(service), node_, service.seen_port.was_open, boot_clock_());
+    warming_.erase(id);
+    if (step) warming_.emplace(id, *step);
+    if (warm_at == service.warm_at) return;
+    service.warm_at = std::move(warm_at);
+    services_.put(id, service);
+    changes_.keys.insert(to_key(service_key, id));
+}
+
+void Registrations::raise_weights() {
+    const auto now = boot_clock_().time;
+    for (const auto& [id, step] : warming_)
+        if (step.until <= now) touch_owner(id);
+}
+
+std::optional<std::chrono::milliseconds> Registrations::time_to_next_weight() const {
+    if (warming_.empty()) return std::nullopt;
+    auto first = host::BootTime::max();
+    for (const auto& [id, step] : warming_) first = std::min(first, step.until);
+    return first - std::min(first, boot_clock_().time);
+}
+
 // ---- znodes
 
-Changes Registrations::take_changes() { return std::exchange(changes_, {}); }
+// Whatever shows a restart also changes the instance's znode.
+Changes Registrations::take_changes() {
+    if (has_warm_ups_) {
+        for (const auto& path : changes_.paths)
+            if (auto service = find_service_at(path)) follow_warm_up(std::move(*service));
+    }
+    return std::exchange(changes_, {});
+}
 
 std::string Registrations::path_of(const LocalService& service) const {
     return instance_path(service.definition.name, service.definition.id, node_.name);
@@ -218,6 +250,8 @@ InstanceRecord Registrations::instance(LocalService service) const {
     if (const auto found = kept_out_.find(record.service.id); found != kept_out_.end())
         record.checks.push_back(
             failed_check(flap_check_prefix, "Flapping", record.service.id, found->second));
+    if (const auto found = warming_.find(record.service.id); found != warming_.end())
+        record.warm_up_percent = found->second.percent;
     return record;
 }
 

@@ -69,6 +69,7 @@ void Registrar::stop() {
     state_->syncing_outputs.stop();
     state_->confirming_drains.stop();
     state_->ending_drains.stop();
+    state_->raising_weights.stop();
     state_->confirm_drains();
     state_->drains.stop();
     state_->failures.stop();

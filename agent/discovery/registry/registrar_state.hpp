@@ -90,6 +90,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     coord::Loop syncing_outputs;
     coord::Loop confirming_drains;
     coord::Loop ending_drains;
+    coord::Loop raising_weights;
 };
 
 }  // namespace agent::registry

@@ -72,8 +72,13 @@ Registrar::State::State(boost::asio::io_context& io,
       syncing_outputs(
           io, "sync outputs", {.every = options.output_sync_interval}, [this] { sync_outputs(); }),
       confirming_drains(io, "confirm drains", {}, [this] { confirm_drains(); }),
-      ending_drains(io, "end drains", {}, [this] { end_unpublished_drains(); }) {
-    for (auto* loop : {&telling_checks, &syncing_outputs, &confirming_drains, &ending_drains})
+      ending_drains(io, "end drains", {}, [this] { end_unpublished_drains(); }),
+      raising_weights(io, "raise weights", {}, [this] {
+          registrations.raise_weights();
+          apply();
+      }) {
+    for (auto* loop :
+         {&telling_checks, &syncing_outputs, &confirming_drains, &ending_drains, &raising_weights})
         loop->start_asleep();
     registrations.set_boot_clock(options.boot_clock);
     add_write_metrics();
@@ -161,6 +166,7 @@ void Registrar::State::apply() {
     for (const auto& id : changes.checks)
         if (!registrations.checks().contains(id)) late_reports.erase(id);
     tell_checks_soon(std::move(changes.checks));
+    if (const auto wait = registrations.time_to_next_weight()) raising_weights.wake_after(*wait);
     service_count.set(registrations.services().size());
     check_count.set(registrations.checks().size());
 }

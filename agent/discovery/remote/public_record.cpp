@@ -52,6 +52,7 @@ PublicRecord make_public(InstanceRecord instance, const NodeRecord& node, const 
     service.socket_path.clear();
     service.expect.reset();
     service.ephemeral = false;
+    service.warm_up = {};
     service.registered_by.clear();
     instance.datacenter = site;
     instance.checks = public_checks(instance.checks, service.id);

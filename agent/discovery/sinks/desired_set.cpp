@@ -6,6 +6,7 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
+#include "agent/discovery/catalog/split.hpp"
 #include "coord/base/encoding.hpp"
 
 #include <boost/asio/ip/address.hpp>
@@ -42,13 +43,13 @@ bool is_backup(verdict::Rule rule) {
 }
 
 bool is_leaving(verdict::Rule rule) {
-    return rule == verdict::Rule::draining || rule == verdict::Rule::site_drained;
+    return rule == verdict::Rule::draining || rule == verdict::Rule::site_drained ||
+           rule == verdict::Rule::zero_share;
 }
 
 DesiredInstance desired_instance(const verdict::Choice& choice) {
     const auto& instance = *choice.instance;
     const auto& record = instance.record;
-    const auto weight = verdict::weight_of(instance);
     const auto tags = record.tags();
     return {.id = std::string(record.id()),
             .node = choice.site == nullptr
@@ -56,12 +57,12 @@ DesiredInstance desired_instance(const verdict::Choice& choice) {
                         : catalog::node_in_site(record.node(), choice.site->site),
             .address = carried_address(instance.address()),
             .port = record.port(),
-            .weight = std::max<std::uint16_t>(weight, 1),
+            .weight = std::max<std::uint16_t>(choice.weight, 1),
             .zone = std::string(instance.zone()),
             .tags = {tags.begin(), tags.end()},
             .meta = record.meta(),
             .backup = is_backup(choice.rule) || choice.rule == verdict::Rule::next_site,
-            .draining = is_leaving(choice.rule) || weight == 0};
+            .draining = is_leaving(choice.rule) || choice.weight == 0};
 }
 
 void keep_distinct(std::vector<std::string>& addresses) {
@@ -163,11 +164,13 @@ bool awaits_release(const catalog::InstanceView& instance) {
 DesiredService desire(const catalog::ServiceView& service,
                       const config::SinkConfig& sink,
                       const catalog::Where& where) {
-    const verdict::Question question{.worst = sink.only_passing ? Health::passing : Health::warning,
-                                     .tags = sink.tags,
-                                     .minds_meta = true,
-                                     .zone = sink.zone,
-                                     .where = where};
+    const verdict::Question question{
+        .worst = sink.only_passing ? Health::passing : Health::warning,
+        .tags = sink.tags,
+        .minds_meta = true,
+        .zone = sink.zone,
+        .where = where,
+        .weight_max = sink.kind == "haproxy" ? haproxy_weight_max : verdict::listed_weight_max};
     DesiredService desired{.name = service.name, .instances = {}, .is_registered = true};
     desired.instances.reserve(service.instances.size());
     const auto choices = verdict::select(service, question);
@@ -175,7 +178,8 @@ DesiredService desire(const catalog::ServiceView& service,
     const bool takes_next_site = std::ranges::none_of(choices, is_backup, &verdict::Choice::rule);
     for (const auto& choice : choices) {
         const auto& instance = *choice.instance;
-        if (choice.site == nullptr && awaits_release(instance))
+        if (choice.site == nullptr &&
+            (awaits_release(instance) || choice.rule == verdict::Rule::zero_share))
             desired.drained.push_back(
                 {std::string(instance.record.id()), std::string(instance.record.node())});
         const bool is_next = takes_next_site && choice.rule == verdict::Rule::next_site;
@@ -188,6 +192,7 @@ DesiredService desire(const catalog::ServiceView& service,
         else
             ++desired.left_out;
     }
+    if (question.follows_split()) desired.split = catalog::split_version(service.instances);
     keep_distinct(desired.addresses);
     keep_first(desired.instances);
     return desired;
@@ -199,7 +204,8 @@ bool concerns_sinks(const catalog::Instances::Change& change) {
         return std::tuple(one.address(), one.zone());
     };
     const auto definition_of = [](const PackedRecord& one) {
-        return std::tuple(one.port(), one.weights(), one.tags(), one.meta());
+        return std::tuple(
+            one.port(), one.weights(), one.tags(), one.meta(), one.warm_up_percent(), one.group());
     };
     const auto& was = change.before->record;
     const auto& is = change.after->record;

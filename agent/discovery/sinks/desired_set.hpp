@@ -25,6 +25,8 @@
 
 namespace agent::sinks {
 
+inline constexpr std::uint16_t haproxy_weight_max = 256;
+
 struct DesiredInstance {
     std::string id;
     std::string node;
@@ -55,7 +57,9 @@ struct DesiredService {
     std::size_t left_out = 0;
     bool is_registered = false;  // the catalog knows the name
     // Instances that a drain may wait for, even if the target never had them: see awaits_release().
+    // Those that a split leaves out are here, too.
     std::vector<InstanceKey> drained = {};
+    std::int64_t split = 0;  // the version of this site's split that the weights follow; 0: none
 
     bool operator==(const DesiredService&) const = default;
 };

@@ -2,6 +2,7 @@
 
 #include "agent/base/model/field_json.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
+#include "agent/discovery/sinks/haproxy_inherited.hpp"
 #include "coord/base/log.hpp"
 
 #include <fmt/format.h>
@@ -63,6 +64,12 @@ bool has_change_of_silence(const catalog::Change<catalog::ServiceView>& service)
     });
 }
 
+// HAProxy ignores the weights that it is given while a server obeys its agent-check.
+std::string find_obstacle_to_splits(const config::SinkConfig& sink) {
+    if (!sink.tags.empty()) return "tags";
+    return sink.kind == "haproxy" && has_keyword(sink.server, "agent-check") ? "agent-check" : "";
+}
+
 }  // namespace
 
 Follower::Follower(boost::asio::io_context& io,
@@ -113,7 +120,11 @@ void Follower::report() const {
     const bool spans_sites =
         where_ && (where_->scope == catalog::Scope::any || where_->scope == catalog::Scope::all);
     options_.report(config_.name,
-                    has_this_site() ? SinkReport{config_.services, released_, spans_sites}
+                    has_this_site() ? SinkReport{config_.services,
+                                                 released_,
+                                                 spans_sites,
+                                                 splits_,
+                                                 find_obstacle_to_splits(config_)}
                                     : SinkReport());
 }
 
@@ -173,7 +184,7 @@ bool Follower::note(const std::string& name,
     if (!view) views_.erase(name);
     const auto changes = catalog::changed_instances(before.get(), view.get());
     const auto is_drained = [](const catalog::InstanceView* instance) {
-        return instance != nullptr && awaits_release(*instance);
+        return instance != nullptr && (awaits_release(*instance) || instance->has_zero_share());
     };
     bool has_revoked = false;
     for (const auto& [was, is] : changes) {
@@ -294,14 +305,18 @@ coord::Task<void> Follower::attempt() {
         if (!drained.empty()) refresh();
         auto released = common(drained, drained_in(desired_set()));
         std::erase_if(released, [&](const auto& name) { return outcome.busy.contains(name); });
-        release(std::move(released));
+        release(std::move(released), set);
     }
     settle(std::move(outcome), index);
 }
 
-void Follower::release(std::set<std::string> instances) {
-    if (instances == released_) return;
+void Follower::release(std::set<std::string> instances, const DesiredSet& applied) {
+    std::map<std::string, std::int64_t> splits;
+    for (const auto& service : applied)
+        if (service->split != 0) splits.emplace(fold_case(service->name), service->split);
+    if (instances == released_ && splits == splits_) return;
     released_ = std::move(instances);
+    splits_ = std::move(splits);
     report();
 }
 

@@ -96,7 +96,7 @@ private:
     bool update(std::string_view name);
     void want(CatalogIndex index, SinkPace::TimePoint since);
     [[nodiscard]] SinkPace::TimePoint next_time() const;
-    void release(std::set<std::string> instances);
+    void release(std::set<std::string> instances, const DesiredSet& applied);
     [[nodiscard]] DesiredSet desired_set() const;
     [[nodiscard]] std::size_t count_left_out() const;
     [[nodiscard]] std::string find_failure() const;
@@ -124,7 +124,8 @@ private:
     SinkStatus status_;
     // Since then the target lacks a change and has taken none.
     std::optional<std::chrono::steady_clock::time_point> behind_since_;
-    std::set<std::string> released_;  // as in SinkReport
+    std::set<std::string> released_;  // as in SinkReport, like the next
+    std::map<std::string, std::int64_t> splits_;
     coord::Counter failures_;
     coord::Counter overwrites_;
     coord::Gauge behind_;

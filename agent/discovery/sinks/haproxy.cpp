@@ -14,7 +14,6 @@
 namespace agent::sinks {
 namespace {
 
-constexpr unsigned haproxy_weight_max = 256;
 // Bits of srv_admin_state: forced, inherited, or because a name did not resolve.
 constexpr unsigned in_maintenance = 0x23;
 constexpr unsigned forced_maintenance = 0x01;
@@ -211,7 +210,7 @@ HaproxyServers haproxy_servers(const DesiredService& service, std::string_view k
     for (const auto& instance : service.instances) {
         const auto name = server_name(instance.id, instance.node) +
                           std::string(instance.backup ? backup_suffix : "");
-        const auto weight = std::max(1U, instance.weight * haproxy_weight_max / heaviest);
+        const auto weight = std::max(1U, unsigned{instance.weight} * haproxy_weight_max / heaviest);
         servers.emplace(
             name,
             HaproxyServer{.address = net::format(net::HostPort{instance.address, instance.port}),

@@ -18,9 +18,9 @@ void PollingSinks::asked(const PollingSink& sink, std::uint64_t version) {
     known.silence.async_wait([this, sink](const auto& cancelled) {
         if (!cancelled) forget(sink);
     });
-    if (version != known.version) known.active.reset();
+    if (version != known.version) known.applied.reset();
     known.version = version;
-    if (version == known.answered.version) known.active = known.answered.active;
+    if (version == known.answered.version) known.applied = known.answered;
     report(sink, service.newest, known);
 }
 
@@ -51,14 +51,15 @@ void PollingSinks::answered(const PollingSink& sink, std::uint64_t version) {
 void PollingSinks::report(const PollingSink& sink, const SinkAnswer& newest, Known& known) {
     // After a restart of this agent, the balancer's version still tells what it has, unless there
     // is a newer one.
-    if (!known.active && newest.version != 0 && known.version >= newest.version)
-        known.active = newest.active;
-    std::set<std::string> released;
+    if (!known.applied && newest.version != 0 && known.version >= newest.version)
+        known.applied = newest;
+    SinkReport report{{sink.service}};
     for (const auto& instance : newest.drained)
-        if (known.active && !known.active->contains(instance)) released.insert(instance);
-    if (known.released == released) return;
-    known.released = released;
-    report_(sink.name, {{sink.service}, std::move(released)});
+        if (known.applied && !known.applied->active.contains(instance))
+            report.released.insert(instance);
+    if (known.applied && known.applied->split != 0)
+        report.splits.emplace(fold_case(sink.service), known.applied->split);
+    if (std::exchange(known.reported, report) != report) report_(sink.name, std::move(report));
 }
 
 }  // namespace agent::sinks

@@ -28,7 +28,8 @@ namespace agent::sinks {
 struct SinkAnswer {
     std::uint64_t version = 0;
     std::set<std::string> active = {};   // they get new clients
-    std::set<std::string> drained = {};  // an operator has drained them
+    std::set<std::string> drained = {};  // an operator has drained them, or given them 0 %
+    std::int64_t split = 0;              // as in DesiredService
 };
 
 struct PollingSink {
@@ -58,9 +59,9 @@ private:
 
         boost::asio::steady_timer silence;
         std::uint64_t version = 0;
-        std::optional<std::set<std::string>> active = {};  // with that version, if that is known
+        std::optional<SinkAnswer> applied = {};  // that version, if it is known
         SinkAnswer answered = {};
-        std::optional<std::set<std::string>> released = {};  // as reported
+        std::optional<SinkReport> reported = {};
     };
     struct Service {
         SinkAnswer newest = {};

@@ -1,5 +1,6 @@
 #include "agent/discovery/sinks/sink_reports.hpp"
 
+#include "agent/base/model/field_reader.hpp"
 #include "agent/base/model/record_json.hpp"
 #include "agent/discovery/sinks/desired_set.hpp"
 
@@ -15,6 +16,7 @@ namespace json = boost::json;
 
 // `roster drain` waits in vain for instances beyond this limit, until its deadline.
 constexpr std::size_t released_bytes_max = 512U << 10U;
+constexpr std::size_t version_bytes_max = 24;  // of a split, in JSON
 
 std::vector<std::string> read_texts(const JsonReader& in, std::string_view key) {
     std::vector<std::string> texts;
@@ -25,12 +27,6 @@ std::vector<std::string> read_texts(const JsonReader& in, std::string_view key) 
             in.wrong(key, "a list of strings");
     }
     return texts;
-}
-
-bool holds(const SinkReport& sink, const DrainedInstances& drained) {
-    return std::any_of(drained.begin(), drained.end(), [&](const auto& one) {
-        return follows(sink.services, one.first) && !sink.released.contains(one.second);
-    });
 }
 
 void take(const coord::Result<coord::ZnodeData>& znode,
@@ -55,7 +51,15 @@ std::string encode(const HostReport& report) {
         }
         out[name] = {{"services", json::value_from(sink.services)},
                      {"released", std::move(released)}};
-        if (sink.spans_sites) out[name].as_object()["spansSites"] = true;
+        auto& report_of_sink = out[name].as_object();
+        if (sink.spans_sites) report_of_sink["spansSites"] = true;
+        if (!sink.ignores_splits.empty()) report_of_sink["ignoresSplits"] = sink.ignores_splits;
+        json::object splits;
+        for (const auto& [service, version] : sink.splits) {
+            bytes += service.size() + version_bytes_max;
+            if (bytes <= released_bytes_max) splits[service] = version;
+        }
+        if (!splits.empty()) report_of_sink["splits"] = std::move(splits);
     }
     return json::serialize(out);
 }
@@ -73,19 +77,30 @@ Parsed<HostReport> decode_host_report(std::string_view text) {
             const auto released = read_texts(in, "released");
             report[name] = {read_texts(in, "services"),
                             {released.begin(), released.end()},
-                            in.flag("spansSites")};
+                            in.flag("spansSites"),
+                            in.get<decltype(SinkReport::splits)>("splits"),
+                            in.text("ignoresSplits")};
         }
     }
     if (!error.empty()) return {std::nullopt, std::move(error)};
     return {std::move(report), {}};
 }
 
+std::string name_sink(const std::string& sink, const std::string& host) {
+    return "sink \"" + sink + "\" on host \"" + host + "\"";
+}
+
+bool holds(const SinkReport& sink, const DrainedInstances& drained) {
+    return std::any_of(drained.begin(), drained.end(), [&](const auto& one) {
+        return follows(sink.services, one.first) && !sink.released.contains(one.second);
+    });
+}
+
 std::vector<std::string> find_holders(const HostReports& reports, const DrainedInstances& drained) {
     std::vector<std::string> holders;
     for (const auto& [host, sinks] : reports) {
         for (const auto& [name, sink] : sinks)
-            if (holds(sink, drained))
-                holders.push_back("sink \"" + name + "\" on host \"" + host + "\"");
+            if (holds(sink, drained)) holders.push_back(name_sink(name, host));
     }
     return holders;
 }

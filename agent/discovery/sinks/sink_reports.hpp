@@ -1,18 +1,20 @@
 #pragma once
-// Tells all hosts which drained instances the sinks of this host have released.
+// Tells all hosts which drained instances the sinks of this host have released, and which splits they
+// have applied.
 //
 // Fed by:  Sinks, with the report of each; the states of the client's session.
-// Read by: `roster drain`, which waits for every sink that follows the service.
+// Read by: `roster drain` and `roster split`, which wait for every sink that follows the service.
 // Thread:  agent; the pure functions on any.
 // Holds:   the znode /roster/sinks/<node> exists as long as its agent runs and has sinks. It lists
 //          the services that they follow, so `roster drain` also waits for a host that has not seen
-//          the drain yet. It changes only while something is drained.
+//          the drain yet. It changes only while something is drained or split.
 // Fails:   read() returns the ensemble's error. A malformed report is skipped.
 
 #include "agent/base/model/service.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/reconciler.hpp"
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -28,6 +30,8 @@ struct SinkReport {
     // By instance_name(): drained, without new clients from the target, and without sessions there.
     std::set<std::string> released = {};
     bool spans_sites = false;  // it follows "any" or "all", so its services need not run here
+    std::map<std::string, std::int64_t> splits = {};  // their versions, by service in lower case
+    std::string ignores_splits = {};  // the setting that keeps it from following them, if any
 
     bool operator==(const SinkReport&) const = default;
 };
@@ -39,7 +43,11 @@ using DrainedInstances = std::multimap<std::string, std::string>;  // by service
 std::string encode(const HostReport& report);
 Parsed<HostReport> decode_host_report(std::string_view json);
 
-// The sinks that have not released all of `drained`: `sink "edge" on host "h1"`.
+// `sink "edge" on host "h1"`
+std::string name_sink(const std::string& sink, const std::string& host);
+// Whether the sink has not released all of `drained`.
+bool holds(const SinkReport& sink, const DrainedInstances& drained);
+// Returns the names of all such sinks.
 std::vector<std::string> find_holders(const HostReports& reports, const DrainedInstances& drained);
 
 class SinkReports {

@@ -330,6 +330,7 @@ coord::Task<registry::Verdict> ExternalSource::write(std::string path, std::stri
     if (const auto found = wanted_.find(path); found != wanted_.end()) instance = found->second;
     if (const auto held = held_.find(path); !instance && held != held_.end()) {
         instance = held->second.record.unpack();
+        instance->group.reset();
         // Its node may have left the list, too.
         if (instance->service.address.empty()) instance->service.address = held->second.address();
     }

@@ -57,6 +57,14 @@ std::string explain_site(const Choice& choice) {
                        : " has never accepted a connection from here");
 }
 
+std::string explain_weight(const Choice& choice) {
+    if (choice.is_last_resort)
+        return "its group has 0 %, but no other group has a healthy instance";
+    const auto percent = choice.instance->record.warm_up_percent();
+    return percent ? "it is warming up, and has " + std::to_string(*percent) + " % of its weight"
+                   : "";
+}
+
 }  // namespace
 
 Choice by_state(const InstanceView& instance) {
@@ -75,9 +83,9 @@ std::string explain(const Choice& choice) {
                 return "its host is silent, but no other instance can take its place";
             if (instance.is_kept())
                 return "the floor keeps it in the answers: " + explain_health(instance);
-            return instance.is_only_flapping(Health::warning)
-                       ? "it is flapping, but no other instance is left"
-                       : "";
+            if (instance.is_only_flapping(Health::warning))
+                return "it is flapping, but no other instance is left";
+            return explain_weight(choice);
         case Rule::held:
             if (instance.hold() == Hold::missing)
                 return "the restored core lacks it, but it accepts connections";
@@ -95,6 +103,7 @@ std::string explain(const Choice& choice) {
         case Rule::other_site:
         case Rule::site_drained: return explain_site(choice);
         case Rule::silent: return std::string(host_is_silent);
+        case Rule::zero_share: return "its group has 0 %";
     }
     return "";
 }

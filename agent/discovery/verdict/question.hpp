@@ -7,6 +7,7 @@
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,15 @@ struct Question {
     catalog::Where where = {};  // Zones count only while no other site is in the answer.
     std::vector<std::string> ignored_checks = {};  // by id, as prepared queries name them
     bool minds_silence = true;                     // false: the instances of silent hosts stay
+    bool minds_split = true;                       // A question with tags never minds it.
+    // A split or a warm-up gives the heaviest instance this weight. HAProxy divides those of SRV by 256.
+    std::uint16_t weight_max = UINT16_MAX;
+
+    [[nodiscard]] bool follows_split() const { return minds_split && tags.empty(); }
 };
+
+// Question::weight_max for lists and files. nginx spends memory on each unit of a weight if it hashes.
+inline constexpr std::uint16_t listed_weight_max = 1000;
 
 // Returns the question for a DNS query of a service's plain name, on an agent in `zone`.
 Question dns_question(const config::DnsConfig& config, const std::string& zone);

@@ -4,6 +4,7 @@
 #include "agent/discovery/catalog/meta_settings.hpp"
 #include "agent/discovery/catalog/site_choice.hpp"
 #include "agent/discovery/verdict/fallback.hpp"
+#include "agent/discovery/verdict/weights.hpp"
 
 #include <algorithm>
 #include <array>
@@ -45,6 +46,30 @@ bool prefers_zone(std::vector<Choice>& choices, const Question& question, std::s
         if (is_in(choice.rule)) ++healthy;
     }
     return healthy > 0 && healthy * 100 >= size * question.zone_healthy_percent_min;
+}
+
+// A split comes first, so each of its groups prefers the zone by itself. All instances of a group that
+// does not prefer it count as near. Returns whether any group does.
+bool prefer_zone_by_group(std::vector<Choice>& choices,
+                          const Question& question,
+                          std::size_t vacant) {
+    std::map<std::string, std::vector<Choice*>> groups;
+    for (auto& choice : choices)
+        if (choice.site == nullptr)
+            groups[choice.instance->record.group().value_or(SplitGroup()).tag].push_back(&choice);
+    bool has_preference = false;
+    for (const auto& [tag, members] : groups) {
+        std::vector<Choice> healthy;
+        for (const auto* member : members) {
+            auto& copy = healthy.emplace_back(*member);
+            if (!copy.instance->is_healthy()) copy.rule = Rule::critical;
+        }
+        if (prefers_zone(healthy, question, vacant))
+            has_preference = true;
+        else
+            for (auto* member : members) member->is_near = true;
+    }
+    return has_preference;
 }
 
 // Adds the unhealthy instances that the answer needs. If only other sites have healthy instances, it
@@ -169,7 +194,7 @@ void rank(std::vector<Choice>& choices, bool by_zone) {
 }  // namespace
 
 std::string_view format(Rule rule) {
-    constexpr std::array<std::string_view, 13> names{"chosen",
+    constexpr std::array<std::string_view, 14> names{"chosen",
                                                      "held",
                                                      "other zone",
                                                      "stand-by",
@@ -181,7 +206,8 @@ std::string_view format(Rule rule) {
                                                      "next site",
                                                      "other site",
                                                      "site drained",
-                                                     "silent"};
+                                                     "silent",
+                                                     "split"};
     return names.at(static_cast<std::size_t>(rule));
 }
 
@@ -194,15 +220,11 @@ Rule judge(const InstanceView& instance, const Question& question) {
     return is_unhealthy(rule) && instance.is_kept() ? Rule::chosen : rule;
 }
 
-std::set<const InstanceView*> find_silent(const std::vector<const InstanceView*>& list) {
-    std::vector<Choice> choices;
-    choices.reserve(list.size());
-    for (const auto* instance : list) choices.push_back({instance, instance->priority()});
-    leave_out_silent(choices);
-    std::set<const InstanceView*> silent;
-    for (const auto& choice : choices)
-        if (choice.rule == Rule::silent) silent.insert(choice.instance);
-    return silent;
+void weigh_list(std::vector<Choice>& choices, const Question& question) {
+    for (auto& choice : choices) choice.priority = choice.instance->priority();
+    if (question.minds_silence) leave_out_silent(choices);
+    leave_out_zero_shares(choices, question);
+    weigh(choices, question);
 }
 
 std::size_t count_vacant(const ServiceView& service,
@@ -230,13 +252,17 @@ void select(std::vector<Choice>& choices, const Question& question, std::size_t 
     }
     bool by_zone = prefers_zone(choices, question, vacant);
     fall_back(choices, question);
-    if (has_sites && keep_needed_sites(choices, question)) {
+    const bool is_abroad = has_sites && keep_needed_sites(choices, question);
+    if (is_abroad) {
         by_zone = false;
         level_priorities(choices);
     }
     if (question.minds_silence && leave_out_silent(choices))
         by_zone = by_zone && prefers_zone(choices, question, vacant);
+    if (leave_out_zero_shares(choices, question) && !is_abroad)
+        by_zone = prefer_zone_by_group(choices, question, vacant);
     rank(choices, by_zone);
+    weigh(choices, question);
 }
 
 std::vector<Offered> find_offered(const ServiceView& service, const catalog::Where& where) {
@@ -272,12 +298,6 @@ std::vector<Choice> select(const ServiceView& service, const Question& question)
     add_choices(service, question, choices);
     select(choices, question, count_vacant(service, question.zone, question.tags));
     return choices;
-}
-
-std::uint16_t weight_of(const InstanceView& instance) {
-    const auto weights = instance.record.weights();
-    if (instance.is_failing()) return std::max<std::uint16_t>(weights.warning, 1);
-    return instance.health() == Health::warning ? weights.warning : weights.passing;
 }
 
 }  // namespace agent::verdict

@@ -6,7 +6,8 @@
 //          Each handles order and filter expressions itself.
 // Thread:  any; pure functions.
 // Holds:   the steps have a fixed order: each instance by itself, the fallback, the sites, the
-//          priorities, silent hosts, and the zone. A drained instance is in no answer.
+//          priorities, silent hosts, the split, the zone, and the weights. A drained instance is in
+//          no answer.
 
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/views.hpp"
@@ -15,7 +16,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +38,8 @@ enum class Rule : std::uint8_t {
     next_site,   // its site is the first that would stand in; a backup for balancers
     other_site,  // its site is not needed, or is lost
     site_drained,
-    silent,  // its host is silent, and another instance takes its place
+    silent,      // its host is silent, and another instance takes its place
+    zero_share,  // the split gives its group 0 %, and another group serves
 };
 
 constexpr bool is_in(Rule rule) { return rule <= Rule::stand_by; }
@@ -52,6 +53,10 @@ struct Choice {
     std::optional<bool> is_near = {};  // it is in Question::zone; if empty, select() finds out
     const catalog::SitePart* site = nullptr;  // null: it is of this site
     catalog::Standing standing = {};          // of its site
+    // select() writes these, too:
+    bool is_last_resort = false;      // It is in although the split gives its group 0 %.
+    std::uint16_t weight = 1;         // among the instances of its priority
+    std::optional<float> share = {};  // percent of the new connections, if any instance is steered
 };
 
 // The instances of one site that a question is about.
@@ -65,9 +70,9 @@ struct Offered {
 bool is_healthy_enough(const catalog::InstanceView& instance, const Question& question);
 // Decides about an instance by itself, as HTTP lists do. Of the fallbacks, only the floor applies.
 Rule judge(const catalog::InstanceView& instance, const Question& question);
-// Returns which instances of a list are left out because their hosts are silent.
-std::set<const catalog::InstanceView*>
-find_silent(const std::vector<const catalog::InstanceView*>& list);
+// Completes the choices of an HTTP list, which have been judged one by one: applies silence, the split
+// and the weights. The clients of such a list choose among priorities and zones by themselves.
+void weigh_list(std::vector<Choice>& choices, const Question& question);
 // Returns the lists that the question is about: that of this site, then the others in their order.
 std::vector<Offered> find_offered(const catalog::ServiceView& service, const catalog::Where& where);
 // Appends the instances of these lists in their order.
@@ -82,8 +87,5 @@ std::size_t count_vacant(const catalog::ServiceView& service,
 void select(std::vector<Choice>& choices, const Question& question, std::size_t vacant = 0);
 // Decides about every instance that add_choices() appends.
 std::vector<Choice> select(const catalog::ServiceView& service, const Question& question);
-
-// The instance's share of the answers and of their load. One that a fallback takes gets at least 1.
-std::uint16_t weight_of(const catalog::InstanceView& instance);
 
 }  // namespace agent::verdict

@@ -20,6 +20,15 @@
 
 namespace agent::overview {
 
+// How many seconds ago a host was last asked for a service: see catalog::LookupTimes.
+struct LastLookups {
+    std::optional<std::uint32_t> by_dns = {};
+    std::optional<std::uint32_t> by_http = {};
+    std::uint32_t known_for = 0;  // It has forgotten earlier ones.
+
+    bool operator==(const LastLookups&) const = default;
+};
+
 struct HostFacts {
     std::string node = {};
     std::string version = {};  // of the agent
@@ -29,13 +38,21 @@ struct HostFacts {
     std::uint64_t memory_bytes = 0;  // the lowest limit of the agent's control groups counts
     std::uint64_t free_memory_bytes = 0;
     std::vector<host::Disk> disks = {};
-    std::int64_t clock_ahead_ms = 0;      // of the core's clock
-    std::int64_t clock_behind_ms = 0;     // one of the two is 0
-    std::optional<Clients> clients = {};  // of the instances that a question has named
+    std::int64_t clock_ahead_ms = 0;          // of the core's clock
+    std::int64_t clock_behind_ms = 0;         // one of the two is 0
+    std::optional<Clients> clients = {};      // of the instances that a question has named
+    std::optional<LastLookups> lookups = {};  // of the service that it has named
 
     bool operator==(const HostFacts&) const = default;
 };
 
+constexpr auto fields_of(const LastLookups*) {
+    return std::tuple{
+        Field{&LastLookups::by_dns, {.znode = "dns"}},
+        Field{&LastLookups::by_http, {.znode = "http"}},
+        Field{&LastLookups::known_for, {.znode = "knownFor"}},
+    };
+}
 constexpr auto fields_of(const HostFacts*) {
     using F = HostFacts;
     return std::tuple{
@@ -50,6 +67,7 @@ constexpr auto fields_of(const HostFacts*) {
         Field{&F::clock_ahead_ms, {.consul = "ClockAheadMs", .znode = "clockAhead"}},
         Field{&F::clock_behind_ms, {.consul = "ClockBehindMs", .znode = "clockBehind"}},
         Field{&F::clients, {.znode = "clients"}},
+        Field{&F::lookups, {.znode = "lookups"}},
     };
 }
 

@@ -6,6 +6,7 @@
 #include "agent/discovery/failover/exclusive.hpp"
 #include "agent/discovery/gate/waiters.hpp"
 #include "agent/discovery/verdict/explanation.hpp"
+#include "agent/discovery/verdict/split_state.hpp"
 #include "agent/status/overview/conditions.hpp"
 #include "agent/status/overview/core_state.hpp"
 #include "agent/status/overview/flapping_lines.hpp"
@@ -222,6 +223,7 @@ void Picture::apply(const catalog::Publication& publication) {
         std::exchange(is_connected_, publication.connected && publication.synced);
     if (is_connected_ != was_connected) connected_at_ = now_.steady;
     sites_.apply(publication, now_);
+    splits_ = publication.splits;
     for (const auto& change : publication.services) {
         const auto& name = change.either().name;
         if (name == servers_service) continue;  // The core has its own section.
@@ -444,6 +446,34 @@ void Picture::add_roles(const Reader& reader, Overview& to) const {
             --(before->second == Level::few ? to.few : to.trouble);
         else if (noted_.contains(name))
             --to.off;
+    }
+}
+
+void Picture::add_splits(const Reader& reader, Overview& to) const {
+    if (!splits_) return;
+    for (const auto& [name, split] : *splits_) {
+        if (!sees(reader.sees_service, name)) continue;
+        Line line{.subject = Subject::service, .name = name, .level = Level::off};
+        std::string last_resort;
+        if (const auto found = services_.find(name); found != services_.end()) {
+            const auto& [spellings, view, sum] = found->second;
+            line.name = view->name;
+            line.serving = sum.serving;
+            line.all = sum.all;
+            if (std::ranges::any_of(view->instances, &catalog::InstanceView::has_zero_share))
+                last_resort =
+                    find_split_state(*split, view->instances, question_).describe_last_resort();
+        }
+        line.why = "split by " + split->by + ": " + describe(*split);
+        line.since_ms = split->since_ms;
+        line.next = "roster split " + shell_argument(line.name);
+        to.on_purpose.push_back(line);
+        if (last_resort.empty()) continue;
+        line.level = Level::trouble;
+        line.why = std::move(last_resort);
+        line.problem = "zero_share_serves";
+        line.since_ms = std::max(line.since_ms, services_.at(name).sum.worst.since_ms);
+        to.wrong.push_back(std::move(line));
     }
 }
 
@@ -701,6 +731,7 @@ Overview Picture::draw(const Reader& reader, std::size_t lines_max) {
     add_permits(reader, overview);
     add_sites(reader, lines_max, overview);
     add_roles(reader, overview);
+    add_splits(reader, overview);
     merge_flapping(overview.wrong, [this](const std::string& name) {
         return services_.contains(name) ? services_.at(name).view.get() : nullptr;
     });

@@ -126,6 +126,7 @@ private:
                                                    const Reader& reader) const;
     void add_unreached(const Reader& reader, Overview& to) const;
     void add_roles(const Reader& reader, Overview& to) const;
+    void add_splits(const Reader& reader, Overview& to) const;
     void add_hosts(const Reader& reader, Overview& to) const;
     void add_problems(const Reader& reader,
                       const std::string& host,
@@ -160,6 +161,7 @@ private:
     std::map<std::string, GivenUp, catalog::FoldedOrder> given_up_;
     std::vector<Departure> departures_;  // at most list_max
     MissingRoles roles_;
+    std::shared_ptr<const catalog::Splits> splits_;
     UnreachedInstances unreached_;
     SiteLines sites_;
     std::set<std::string, catalog::FoldedOrder> nameless_;  // services that DNS cannot answer for

@@ -70,7 +70,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
         explicit Open(boost::asio::io_context& io) : over(io) {}
 
         std::set<std::string, std::less<>> missing;
-        std::vector<InstanceAddress> clients_of;
+        Question asked;  // without its hosts
         std::vector<HostFacts> facts;
         boost::asio::steady_timer over;  // ends with the last answer
     };
@@ -95,9 +95,11 @@ struct Questions::State : std::enable_shared_from_this<State> {
 
     [[nodiscard]] std::optional<std::string> wanted() const {
         OpenQuestions all{.at = options.at};
-        for (const auto& [id, question] : open)
-            all.open.push_back(
-                {id, {question->missing.begin(), question->missing.end()}, question->clients_of});
+        for (const auto& [id, question] : open) {
+            auto& one = all.open.emplace_back(question->asked);
+            one.id = id;
+            one.hosts = {question->missing.begin(), question->missing.end()};
+        }
         return all.open.empty() ? std::nullopt : std::optional(encode(all));
     }
 
@@ -107,7 +109,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
         const auto own = std::find(hosts.begin(), hosts.end(), options.node);
         if (own != hosts.end()) {
             hosts.erase(own);
-            answers.facts.push_back(co_await options.ask_here(question.clients_of));
+            answers.facts.push_back(co_await ask_here(question));
         }
         if (hosts.empty()) co_return answers;
         Answers others;
@@ -135,7 +137,8 @@ struct Questions::State : std::enable_shared_from_this<State> {
             co_return Answers{{}, "too many requests to other hosts are in progress: try again"};
         const auto question = std::make_shared<Open>(io);
         question->missing = {asked_for.hosts.begin(), asked_for.hosts.end()};
-        question->clients_of = std::move(asked_for.clients_of);
+        asked_for.hosts.clear();
+        question->asked = std::move(asked_for);
         // Hosts remember the last number that they have answered, also of an earlier process.
         last = std::max(last + 1, options.clock_ms());
         const auto id = std::to_string(last);
@@ -182,11 +185,18 @@ struct Questions::State : std::enable_shared_from_this<State> {
 
     // ---- answering
 
+    coord::Task<HostFacts> ask_here(Question question) const {
+        auto facts = co_await options.ask_here(std::move(question.clients_of));
+        if (!question.lookups_of.empty() && options.find_lookups)
+            facts.lookups = options.find_lookups(question.lookups_of);
+        co_return facts;
+    }
+
     void take_questions(const coord::CachedZnode& znode) {
         const auto read = decode_questions(znode.data);
         if (!read.value || !options.certificate || is_stopped || znode.path == path) return;
         for (const auto& question : read.value->open) {
-            const auto& [id, hosts, clients_of] = question;
+            const auto& [id, hosts, clients_of, lookups_of] = question;
             if (std::find(hosts.begin(), hosts.end(), options.node) == hosts.end()) continue;
             auto& last_answered = answered[znode.path];
             if (id.size() < last_answered.size() || id <= last_answered) continue;
@@ -197,7 +207,7 @@ struct Questions::State : std::enable_shared_from_this<State> {
 
     static coord::Task<void>
     answer(std::shared_ptr<State> self, std::string at, Question question) {
-        const auto facts = co_await self->options.ask_here(question.clients_of);
+        const auto facts = co_await self->ask_here(question);
         // The question may be over by now: then its sender has reported that there was no answer.
         auto request = make_put("/v1/roster/answers/" + coord::percent_encode(question.id),
                                 encode(facts),

@@ -35,6 +35,7 @@ struct Question {
     std::string id = {};
     std::vector<std::string> hosts = {};
     std::vector<InstanceAddress> clients_of = {};  // empty: it asks for the other facts
+    std::string lookups_of = {};                   // a service; may be empty
 
     bool operator==(const Question&) const = default;
 };
@@ -57,6 +58,7 @@ constexpr auto fields_of(const Question*) {
         Field{&Question::id, {.znode = "id"}},
         Field{&Question::hosts, {.znode = "hosts"}},
         Field{&Question::clients_of, {.znode = "clientsOf"}},
+        Field{&Question::lookups_of, {.znode = "lookupsOf"}},
     };
 }
 constexpr auto fields_of(const OpenQuestions*) {
@@ -87,6 +89,7 @@ struct QuestionsOptions {
     std::optional<coord::TlsOptions> certificate = {};
     std::string at = {};                    // where hosts can answer this server; empty: it is none
     std::vector<std::string> servers = {};  // that can ask instead: "10.0.0.1:2281"
+    std::function<LastLookups(const std::string& service)> find_lookups = {};
 };
 
 class Questions {

@@ -85,8 +85,9 @@ std::variant<AnsweredInstances, ApiFailure> ask_for_instances(const AskSide& ask
     std::size_t count = 0;
     for (const auto& [name, tags] : std::get<0>(listed)) {
         if (!asked.insert(fold_case(name)).second) continue;
-        auto read =
-            read_objects(ask("/v1/health/service/" + coord::percent_encode(name)), read_answered);
+        // With `explain`, which Consul ignores, Roster lists the registered weights.
+        const auto path = "/v1/health/service/" + coord::percent_encode(name) + "?explain";
+        auto read = read_objects(ask(path), read_answered);
         if (const auto* failure = std::get_if<ApiFailure>(&read)) return *failure;
         count += std::get<0>(read).size();
         if (count > answered_instances_max)

@@ -18,7 +18,8 @@ namespace agent::cli::fleet {
 
 struct JobFlags {
     jobs::Targets targets;
-    std::string wait;  // a duration; empty: until the job has ended
+    std::string wait;   // a duration; empty: until the job has ended
+    std::string pause;  // a duration; only for `jobs run`
     bool json = false;
     std::string http_addr;
 };

@@ -1,4 +1,5 @@
 #include "agent/base/model/field_json.hpp"
+#include "agent/base/net/duration.hpp"
 #include "agent/cli/commands.hpp"
 #include "agent/cli/reply.hpp"
 #include "agent/cli/whole_number.hpp"
@@ -94,7 +95,9 @@ int run_job(const Console& console, const JobsOptions& options) {
                            " is given twice");
     }
     if (const auto valid = jobs::check_params(params); valid.failed()) return misused(valid.why());
-    auto body = targets_json(options.flags.targets);
+    auto targets = options.flags.targets;
+    targets.pause = net::parse_duration(options.flags.pause).value_or(std::chrono::seconds(0));
+    auto body = targets_json(targets);
     body["Params"] = value_json(params, &Keys::consul);
     const auto answer =
         options.api().put("/v1/roster/commands/" + coord::percent_encode(options.command),
@@ -179,6 +182,13 @@ run out.)");
     command.add_option("params", options.params, "The command's parameters")
         ->type_name("NAME=VALUE");
     add_job_flags(command, options.flags);
+    add_duration(command,
+                 "--pause",
+                 options.flags.pause,
+                 "How long each host of a batch waits after its instances are back and warm, so "
+                 "that clients find them again",
+                 "30s");
+    command.get_option("--pause")->needs("--batch");
 }
 
 }  // namespace

@@ -120,9 +120,10 @@ private:
     }
 
     [[nodiscard]] gate::Request gate_request() const {
+        const auto afterwards = options_.find_serving(std::nullopt, {}).warm_up_max + task_.pause;
         return {
             .permit = {.work = gate::Work::job, .is_whole_host = true, .reboots = command_.reboots},
-            .lasts = command_.timeout + command_.recovery + options_.settling,
+            .lasts = command_.timeout + command_.recovery + options_.settling + afterwards,
             .is_forced = command_.recovery.count() == 0 || is_recovery(),
             .settling = options_.settling};
     }
@@ -218,10 +219,14 @@ private:
             auto missing = needs_boot && !has_rebooted_ ? "the reboot" : find_missing(now);
             if (!missing.empty()) stable_since = Clock::now();
             const bool is_untouched = now.since_ms == before_.since_ms;
+            const bool warms_up =
+                missing.empty() && !is_untouched && !now.warming.empty() && !task_.is_cancelled;
+            if (warms_up) missing = "the warm-up of " + now.warming;
             if (missing.empty() &&
                 (is_untouched || Clock::now() - stable_since >= options_.settling))
                 co_return missing;
-            const bool is_late = !missing.empty() && Clock::now() - begun >= patience;
+            const auto lasts = warms_up ? patience + now.warm_up_max : patience;
+            const bool is_late = !missing.empty() && Clock::now() - begun >= lasts;
             if (is_late || claimed_->is_abandoned() || (task_.is_cancelled && !missing.empty()))
                 co_return missing;
             task_.state = TaskState::recovering;
@@ -284,6 +289,19 @@ private:
         co_return std::string();
     }
 
+    // The host keeps its place in the batch, so that clients find it again before the next one goes.
+    coord::Task<void> await_pause() {
+        const auto begun = Clock::now();
+        const auto end = begun + task_.pause;
+        while (Clock::now() < end && !task_.is_cancelled && !claimed_->is_abandoned()) {
+            task_.state = TaskState::recovering;
+            task_.why = "pauses for " + net::short_duration(task_.pause);
+            claimed_->report();
+            co_await pause(
+                std::min<Clock::duration>(end - Clock::now(), next_look(Clock::now() - begun)));
+        }
+    }
+
     coord::Task<void> recover() {
         const auto error = task_.memo[ended_key];
         const auto patience = error.empty()
@@ -299,6 +317,7 @@ private:
             why += (why.empty() ? "" : "; ") + std::string("waited ") +
                    net::short_duration(patience) + " in vain for " + missing;
         if (why.empty()) why = co_await await_any_instance();
+        if (why.empty()) co_await await_pause();
         if (claimed_->is_abandoned()) co_return;
         if (why.empty()) warn_if_still_out();
         const auto failure = task_.is_cancelled ? TaskState::cancelled : TaskState::failed;

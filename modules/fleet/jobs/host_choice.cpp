@@ -2,6 +2,7 @@
 
 #include "agent/discovery/gate/rule.hpp"
 #include "agent/discovery/gate/unreached.hpp"
+#include "modules/fleet/jobs/allowed_command.hpp"
 #include "modules/fleet/jobs/selector.hpp"
 
 #include <algorithm>
@@ -267,6 +268,23 @@ std::string say_none_matches(const Job& job, const Selector& selector) {
     return why;
 }
 
+// Returns why the job cannot pause; empty if it can. The master passes the pause on to the hosts.
+std::string refuse_pause(const Job& job, const Fleet& fleet) {
+    constexpr std::chrono::hours pause_max{24};
+    if (job.pause.count() == 0) return {};
+    if (job.kind != command_kind || job.batch == 0)
+        return "only a command that runs in batches can pause: add --batch";
+    if (job.pause.count() < 0 || job.pause > pause_max) return "a pause may last at most 24h";
+    const std::set<std::string_view> chosen(job.hosts.begin(), job.hosts.end());
+    for (const auto& node : fleet.catalog.nodes) {
+        const auto& host = node->record;
+        if (is_older_than(host, "0.6.0") && (!host.raft_id.empty() || chosen.contains(host.name)))
+            return "a pause needs release 0.6.0 on the servers and on the chosen hosts, but " +
+                   host.name + " has " + host.version;
+    }
+    return {};
+}
+
 }  // namespace
 
 Parsed<Job> address(Job job, const Targets& targets, const Fleet& fleet) {
@@ -287,6 +305,8 @@ Parsed<Job> address(Job job, const Targets& targets, const Fleet& fleet) {
         return {{}, "a job can have at most " + std::to_string(hosts_max) + " hosts"};
     job.batch = batch.value ? count_batch(*batch.value, job.hosts.size()) : 0;
     job.is_forced = targets.is_forced;
+    job.pause = targets.pause;
+    if (auto refusal = refuse_pause(job, fleet); !refusal.empty()) return {{}, std::move(refusal)};
     job.services = survey.list_services();
     if (job.batch > 0) order_for_gate(job, fleet);
     if (job.batch != 1) find_groups(job, fleet);

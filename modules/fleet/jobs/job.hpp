@@ -13,6 +13,7 @@
 #include "agent/base/model/fields.hpp"
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -78,6 +79,7 @@ struct Job {
     std::vector<std::string> left_out = {};
     bool is_forced = false;                  // the gate only warns
     std::vector<std::string> services = {};  // by which the hosts were chosen, in lower case
+    std::chrono::milliseconds pause{0};      // A host that is done keeps its place for this long.
 
     bool operator==(const Job&) const = default;
 };
@@ -141,6 +143,7 @@ struct HostTask {
     // From the host:
     bool waits = false;        // it has no permit yet: see `why`. The master sets it first
     std::string warning = {};  // why the gate would have stopped it, or what is still out
+    std::chrono::milliseconds pause{0};  // from the master, as in Job
 
     bool operator==(const HostTask&) const = default;
 };
@@ -190,6 +193,7 @@ constexpr auto fields_of(const Job*) {
         Field{&Job::cancelled_by, {.consul = "CancelledBy", .znode = "cancelledBy"}},
         Field{&Job::is_forced, {.consul = "Force", .znode = "force"}},
         Field{&Job::services, {.znode = "services"}},
+        Field{&Job::pause, {.consul = "Pause", .znode = "pause"}, {.optional = true}},
     };
 }
 constexpr auto fields_of(const HostTask*) {
@@ -216,6 +220,7 @@ constexpr auto fields_of(const HostTask*) {
         Field{&HostTask::is_last, {.znode = "last"}},
         Field{&HostTask::waits, {.znode = "waits"}},
         Field{&HostTask::warning, {.consul = "Warning", .znode = "warning"}},
+        Field{&HostTask::pause, {.znode = "pause"}},
     };
 }
 constexpr auto fields_of(const Offer*) {

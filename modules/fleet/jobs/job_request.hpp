@@ -9,6 +9,7 @@
 #include "coord/recipe/note.hpp"
 #include "modules/fleet/jobs/job.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -22,7 +23,8 @@ struct Targets {
     bool stops_on_failure = false;
     bool is_dry_run = false;  // choose the hosts, and write nothing
     std::string reason = {};
-    bool is_forced = false;  // the gate only warns
+    bool is_forced = false;              // the gate only warns
+    std::chrono::milliseconds pause{0};  // after each host of a batch
 
     bool operator==(const Targets&) const = default;
 };
@@ -36,6 +38,7 @@ constexpr auto fields_of(const Targets*) {
         Field{&Targets::is_dry_run, {.consul = "DryRun", .znode = "DryRun"}},
         Field{&Targets::reason, {.consul = "Reason", .znode = "Reason"}},
         Field{&Targets::is_forced, {.consul = "Force", .znode = "Force"}},
+        Field{&Targets::pause, {.consul = "Pause", .znode = "Pause"}, {.optional = true}},
     };
 }
 

@@ -20,8 +20,11 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
     for (const auto& [id, check] : registrar.checks())
         if (since && !runner.confirm(id, *since)) unconfirmed.insert(check.definition.service_id);
     std::set<std::string> names(also.begin(), also.end());
-    for (const auto& [id, service] : registrar.services()) names.insert(service.definition.name);
     Serving serving;
+    for (const auto& [id, service] : registrar.services()) {
+        names.insert(service.definition.name);
+        serving.warm_up_max = std::max(serving.warm_up_max, service.definition.warm_up);
+    }
     if (unconfirmed.contains("")) return serving;
     for (const auto& name : names) {
         const auto service = catalog::unite(catalog.find_spellings(name));
@@ -39,6 +42,7 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
                                 registrar.service_health(id) != Health::critical;
             if (!serves) continue;
             ++serving.instances[name];
+            if (instance.record.warm_up_percent()) serving.warming = name;
             serving.since_ms = std::max(serving.since_ms, instance.since_ms);
         }
     }

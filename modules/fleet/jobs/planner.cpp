@@ -206,6 +206,7 @@ private:
         task.services = job_.services;
         task.waits = is_last_ && job_.batch != 0;
         task.is_last = task.waits && is_last_host;
+        if (!task.is_last) task.pause = job_.pause;
         const auto presence = situation_.find_host(host);
         if (presence == Presence::away) {
             task.state = TaskState::lost;

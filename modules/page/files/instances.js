@@ -44,6 +44,7 @@ export function instanceTable(instances, without) {
     'Zone.labelled': has('Zone') && without !== 'Host' && (({Zone}) => Zone),
     'Version.labelled': has('Version') && (({Version}) => Version),
     'Address.address': ({Address}) => Address,
+    'Share.labelled': has('Share') && (({Share}) => `${Number((Share ?? 0).toPrecision(3))} %`),
     'Why.why': ({Why, UntilMs}) => [reason(Why), UntilMs > 0 && [' ', quiet(`until ${clock(UntilMs)}`)]],
     'Since.when': ({SinceMs}) => since(SinceMs),
     'Action.action': ({Host, ID, Drained, MayDrain}) => drainButton({host: Host, id: ID, isDrained: Drained, mayDrain: MayDrain}),

@@ -14,7 +14,7 @@ import {
   note, quiet, reasonOn, section, share, since, table, tags, title, troubleChoice,
 } from './parts.js';
 import {catalogChanges, read} from './reads.js';
-import {clock, count, lookup, number, sentence} from './words.js';
+import {clock, count, duration, lookup, number, sentence} from './words.js';
 
 const LOST_MAX = 3; // that are named
 
@@ -100,11 +100,15 @@ function clientsOf(name) {
   const slot = read('clients', `clients/${encodeURIComponent(name)}`, {everyMs: 30000});
   const cellsOf = ({Node, Unit, User, Connections}) =>
     [`${Node} ${Unit} ${User}`, link('hosts', Node), User ? h('bdi', Unit) : quiet('others'), h('bdi', User), number(Connections)];
-  return section('Clients', loaded(slot, ({Clients, Why}) => [
+  const askingCellsOf = ({Node, Sink, By, AgoSeconds}) =>
+    [`${Node} ${Sink ?? By}`, link('hosts', Node), h('bdi', By ?? `sink ${Sink}`), By ? `${duration(1000 * AgoSeconds)} ago` : 'follows it now'];
+  return section('Clients', loaded(slot, ({Clients, Why, Sinks = [], Lookups = [], Unseen}) => [
     Why && note('unknown', sentence(Why), '.'),
     Clients.length ? table(['Host.name', 'Unit.labelled', 'User.labelled', 'Connections.number'], Clients.slice(0, PAGE_ROWS), cellsOf)
-      : !Why && none('No program is connected now.'),
+      : !Why && none('No program has an open connection now.'),
     Clients.length > PAGE_ROWS && h('p', `${number(Clients.length - PAGE_ROWS)} more: `, command('roster services NAME --clients'), ' lists all.'),
+    Sinks.length + Lookups.length > 0 && table(['Host.name', 'Asks by.labelled', 'Last.labelled'], [...Sinks, ...Lookups].slice(0, PAGE_ROWS), askingCellsOf),
+    Unseen && h('p', quiet(Unseen)),
   ]));
 }
 
