@@ -71,6 +71,8 @@ class Client:
                 error = str(failure)
             peer = self.connection.peer if self.connection else None
             instance = world.by_address.get(peer)
+            if instance and self.opened >= request.begun and truth.must_be_spared(instance, host, self.way, self.opened):
+                world.compare(f"a new connection of {host.name} by {self.way}", f"it went to {instance.id}", "that has 0 %", f"way:{self.way}")
             if error and host.is_up:
                 failed = request._replace(ended=world.now, error=f"{peer[0]}: {error}" if peer else error)
                 failed = truth.explain(failed, host, peer)

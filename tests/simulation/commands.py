@@ -15,13 +15,15 @@ from faults import has_no_drain, hold_failing_reloads, host_fault, list_site_nam
 from outage_judge import ANY, COPY_TIME, Fault, Reading, Write
 from simulator import Result
 from steps import Impossible, Turn, step
-from world import Host, Instance
+from world import DEPLOYED, Host, Instance
 
 COMMANDS = ("drain", "undrain", "expect", "kv", "register", "deregister", "jobs run", "files push", "invite", "join", "members revoke", "snapshot save",
             "snapshot restore", "sites invite", "sites join", "sites remove", "sites failover", "authority replace", "authority save",
-            "authority restore", "recover", "servers demote", "servers promote")
+            "authority restore", "recover", "servers demote", "servers promote", "split")
 MANNERS = {"once": 3, "twice at once": 1, "interrupted": 1}  # with their weights
 DRAIN_FLAGS = ([], ["--connections"])
+# The arguments of `roster split`, and how `status` says them.
+SPLITS = {"green=5": "green 5 %, others 95 %", "blue=0 green=100": "blue 0 %, green 100 %", "blue=100 green=0": "blue 100 %, green 0 %"}
 LATE = 75  # an exit code
 
 
@@ -44,7 +46,8 @@ async def write(turn: Turn, host: Host, keys: Sequence[tuple[str, str]], value: 
     writes = [Write((host.site.name, *key), value, world.now) for key in keys]
     world.history.writes += writes
     result = await order(turn, host, *args)
-    for each in writes if result.code == 0 else []:
+    is_stored = result.code == 0 or " is split: " in result.out  # `roster split` says that before it waits.
+    for each in writes if is_stored else []:
         each.ended, each.is_acknowledged = world.now, True
         reader = turn.choose(host.site.hosts)
         world.simulator.loop.call_later(COPY_TIME + 0.1, lambda key=each.key, reader=reader: world.simulator.spawn(read_key(reader, key)))
@@ -55,7 +58,7 @@ async def read_key(host: Host, key: tuple[str, ...]) -> None:
     (_, kind, name), world = key, host.world
     path = {"kv": f"/v1/kv/{name}?stale{'&recurse' * (name == 'c')}", "expect": "/v1/roster/expected",
             "drain": f"/v1/health/service/{name.partition('-')[0]}?stale", "link": "/v1/roster/sites", "rule": "/v1/roster/sites",
-            "vote": "/v1/roster/overview"}[kind]
+            "vote": "/v1/roster/overview", "split": "/v1/roster/overview"}[kind]
     if not truth.is_settled(host):
         return
     asked = world.now
@@ -72,6 +75,9 @@ async def read_key(host: Host, key: tuple[str, ...]) -> None:
                   for entry in json.loads(body) if entry["Service"]["ID"] == name and name not in away]
     elif kind == "vote":
         values = [server["Role"] == "voter" for server in json.loads(body)["Core"]["Servers"] if server["Node"] == name]
+    elif kind == "split":
+        lines = [line["Why"] for line in json.loads(body)["OnPurpose"] if line["Name"] == name and line["Why"].startswith("split by ")]
+        values = [line.rpartition(": ")[2] for line in lines] or [""]
     elif kind == "link":
         values = [any(site["Name"] == name for site in json.loads(body)["Sites"])]
     else:
@@ -275,6 +281,30 @@ async def retire(turn: Turn) -> None:
     rows = await instances[0].host.read("/v1/roster/expected")
     if rows is not None and all(truth.find_recovery(each.host) < turn.begun for each in instances) and not turn.overlaps_its_kind():
         world.compare("the services with the number 0", [row["Service"] for row in rows if row["Expected"] == 0], [])
+
+
+async def set_split(turn: Turn, host: Host, service: str, shares: str, with_dns: bool = False) -> Result:
+    """The command may speak of another split only if somebody has set or ended one."""
+    world, site, begun, wanted = turn.world, host.site, turn.world.now, SPLITS[shares] + ", with --dns" * with_dns
+    result = await write(turn, host, [("split", service)], wanted, "split", service, *shares.split(), *["--dns"] * with_dns)
+    if result.code == 0:
+        site.split_followed[service] = world.now
+    elif "meanwhile, " in result.err:
+        others = [each for each in world.history.writes if each.key == (site.name, "split", service) and each.ended >= begun and each.value != wanted]
+        world.compare(f"roster split on {host.name}", "its split was replaced", "its split was replaced" if others else "nobody has replaced it")
+    return result
+
+
+@step("colours")
+async def split(turn: Turn) -> None:
+    """A canary, or a switch between blue and green. Sometimes a second operator orders another split at the same time."""
+    service = turn.choose(DEPLOYED)
+    wishes = turn.chance.sample(list(SPLITS), turn.choose((1, 1, 1, 2)))
+    turn.tell(f"somebody splits {service}: {', and somebody else: '.join(wishes)}")
+    await asyncio.gather(*(set_split(turn, turn.choose([console(turn), turn.choose(members(turn))]), service, shares, turn.chance.random() < 0.3)
+                           for shares in wishes))
+    await turn.hold()
+    await fleet.persist(lambda: write(turn, fleet.find_console(turn.site), [("split", service)], "", "split", service, "--end"))
 
 
 # --- The cluster ------------------------------------------------------------------------------------------------------------------

@@ -5,11 +5,12 @@ import itertools
 
 import truth
 from clients import look_up, sleep_until_multiple
-from outage_judge import Status
+from outage_judge import Fault, Status
 from outside import Consul
 from world import Host, Site, World
 
 BRIDGE_TIME = 40  # A writer that Consul refuses makes way after 30 s.
+STATUS_EVERY = 4  # seconds
 STEADY_AFTER = 30  # Until then, a site that was stale comes after the other sites that precede the client's.
 
 
@@ -133,7 +134,8 @@ async def compare_answer(host: Host, service: str) -> None:
     expected = {instance.host.address for instance in instances
                 if instance.host.site is host.site and truth.is_expected(instance, host) and host.site.is_drained is False}
     if addresses:
-        expected -= {instance.host.address for instance in instances if truth.may_be_kept_out(instance) or truth.may_be_withheld(instance)}
+        expected -= {instance.host.address for instance in instances if truth.may_be_kept_out(instance) or truth.may_be_withheld(instance)
+                     or truth.may_be_split_off(instance)}
     if service == "solo" and host.site.rules.get(service, False) is not False:  # Its rule may prefer another site.
         expected = set()
     allowed = {address for address in addresses if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, host)}
@@ -155,7 +157,7 @@ async def compare_link(host: Host, other: Site) -> None:
     state = next((each["State"] for each in sites["Sites"] if each["Name"] == other.name), "unknown")
     world.compare(f"the state of {other.name} on {host.name}", state, "linked", "other site")
     expected = {instance.host.address for instance in instances if truth.is_expected(instance, servers[0]) and other.is_drained is False
-                and not truth.may_be_kept_out(instance)}
+                and not truth.may_be_kept_out(instance) and not (addresses and truth.may_be_split_off(instance))}
     # This site may hold an instance that it still reaches, although the instance's own site has lost it.
     allowed = {address for address in addresses for viewer in (servers[0], host)
                if truth.may_be_answered(world.by_address.get((address, instances[0].port)), address, viewer)}
@@ -201,13 +203,20 @@ async def compare_imported_name(consul: Consul, host: Host) -> None:
         world.compare(f"the answer for {old.host.name} on {host.name}", addresses, [old.host.address])
 
 
+def note_zero_shares(world: World, site: Site) -> None:
+    """`status` reports a service whose group with 0 % has to serve, even if nothing has failed."""
+    if services := {each.service for each in world.instances if each.host.site is site and truth.may_serve_with_zero_share(each)}:
+        world.history.faults.append(Fault("returned", world.now - STATUS_EVERY, world.now, services))
+
+
 async def watch_status(world: World, site: Site) -> None:
     """Asks one host for its status and its answers every four seconds. While clients fail, it asks up to five for their status.
 
     It also asks one of the hosts that are in trouble.
     """
     for turn in itertools.count():
-        await sleep_until_multiple(world, 4)
+        await sleep_until_multiple(world, STATUS_EVERY)
+        note_zero_shares(world, site)
         hosts = [host for host in site.hosts if truth.is_settled(host)]
         for host in hosts:
             host.has_had_core = True

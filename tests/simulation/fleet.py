@@ -13,7 +13,7 @@ from comparisons import watch_active_site, watch_exclusive_name, watch_primary, 
 from guarantees import DEFAULTS
 from outage_judge import Alert
 from simulator import Result
-from world import Host, Instance, Site, World
+from world import DEPLOYED, Host, Instance, Site, World
 
 SITES = ("east", "west", "north")
 PORTS = {"web": 8081, "api": 8082, "db": 8083, "solo": 8084, "new": 8085, "far": 8086, "ledger": 8087, "print": 631}
@@ -22,6 +22,7 @@ PROGRAM = "/bin/true"
 UPSTREAMS = ("upstreams\n{{#services}}{{#instances}}{{^draining}}{{name}} {{address}} {{port}} {{#backup}}backup{{/backup}}\n"
              "{{/draining}}{{/instances}}{{/services}}")
 RECOVERY = 30  # seconds for which a job waits for the services of a host
+WARM_UP = 12  # seconds
 CHECK_TIMEOUT = 10  # the default of an HTTP check
 NOT_FOUND = 4
 UPDATE_SECRET = b"signs the updates of the leases."
@@ -84,7 +85,12 @@ def declare(instance: Instance) -> str:
     checks = {"http": f'{{ http = "http://127.0.0.1:{instance.port}/", {times} }}', "": "",
               "role": f'{{ tcp = ":{instance.port}", {times} }}, {{ args = ["{PROGRAM}", "role"], tag = "primary", {times} }}'}
     meta = 'meta.dns-none-healthy = "all"\n' * truth.answers_with_unhealthy(instance) + 'meta.dns-floor = "60"\n' * truth.has_floor(instance)
-    return f'[[service]]\nname = "{instance.service}"\nid = "{instance.id}"\nport = {instance.port}\n{meta}check = [{checks[instance.check]}]\n'
+    steering = f'tags = ["{instance.colour}"]\n' * bool(instance.colour) + f'warm_up = "{WARM_UP}s"\n' * warms_up(instance)
+    return f'[[service]]\nname = "{instance.service}"\nid = "{instance.id}"\nport = {instance.port}\n{meta}{steering}check = [{checks[instance.check]}]\n'
+
+
+def warms_up(instance: Instance) -> bool:
+    return instance.service in DEPLOYED and instance.host.world.has("warm-up")
 
 
 async def persist(attempt: Callable[[], Awaitable[Result]], pause: float = 3) -> Result:
@@ -102,7 +108,8 @@ async def remove(attempt: Callable[[], Awaitable[Result]]) -> bool:
 
 
 def registration(instance: Instance) -> list[str]:
-    return ["register", instance.service, "--id", instance.id, "--port", str(instance.port), "--check-tcp", f":{instance.port}", "--interval", "1s"]
+    return ["register", instance.service, "--id", instance.id, "--port", str(instance.port), "--check-tcp", f":{instance.port}", "--interval", "1s",
+            *["--tag", instance.colour] * bool(instance.colour), *["--warm-up", f"{WARM_UP}s"] * warms_up(instance)]
 
 
 async def register(instance: Instance) -> Result:
@@ -324,7 +331,7 @@ async def reload_balancer(host: Host, _args: list[str], _given: str) -> Result:
 
 async def restart_service(host: Host, args: list[str], _given: str) -> Result:
     """Like `systemctl restart`, it returns before the program listens. A program that has a fault keeps it."""
-    world, host.job_until = host.world, host.world.now + RECOVERY + 5
+    world, host.job_until = host.world, host.world.now + RECOVERY + 5 + WARM_UP * any(map(warms_up, host.instances))
     if host.do_programs_fail:
         return Result(1, "the unit is not installed", "")
 

@@ -18,6 +18,8 @@ KNOWN = [
           {LONG_OUTAGE}, {"waits since before its agent started", "way:connection"}),
     Known("A host that writes nothing does not correct its answers while the core is full: see the known exceptions in docs/guarantees.md",
           {LONG_OUTAGE}, {"unaware of a full core", "event:coreless"}),
+    Known("Without the core, a silent instance stays in the answers if no other has its tag: see docs/failures.md#answers-without-the-core",
+          {LONG_OUTAGE}, {"kept for its tag"}),
     Known("A connection that has waited through a network cut fails only at its next retransmission: see the known exceptions in docs/guarantees.md",
           {LONG_OUTAGE}, {"waits since before the network returned", "state:ended", "way:connection"}),
     Known("A pod that flaps is not reported: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping pod", "event:ill"}),

@@ -9,7 +9,7 @@ from guarantees import Settings
 # fleet.py sets each feature up.
 FEATURES = ("virtual", "connections", "balancer", "kept", "primary", "expect", "alerts", "asked", "invited", "locks", "containers", "kubernetes",
             "consul", "failover", "files", "none-healthy", "many-services", "close-hung", "keep-out", "floor", "key-bound", "exclusive",
-            "external")
+            "external", "colours", "warm-up")
 # Operators go on with this work while something is broken.
 ROUTINE = ("register", "drain", "job", "push", "restart_agents")
 

@@ -512,6 +512,26 @@ class Mended(unittest.TestCase):
                 story = self.assert_script_holds(script, 3, hosts=2, features=["connections"])
                 self.assertEqual(any("may lose requests" in line for line in story), is_warned)
 
+    def test_a_group_with_no_share_serves_only_while_the_other_one_is_down_and_does_not_count_for_the_gate(self):
+        async def script(turn):
+            server, host = turn.site.hosts
+            green, = (each for each in find_instances(turn, "web") if each.colour == "green")
+            canary = turn.world.simulator.spawn(commands.set_split(turn, host, "web", "green=5", with_dns=True))
+            await asyncio.sleep(0.5)
+            switch = await commands.set_split(turn, server, "web", "blue=0 green=100")
+            codes.extend([(await canary).code, switch.code])
+            await commands.work_drained(turn, [green], green.host, green.id)
+            await asyncio.gather(faults.change_program(turn, "ended", "ends", [green]), switch_in_vain(turn))
+
+        async def switch_in_vain(turn):
+            codes.append((await turn.site.hosts[0].roster("split", "web", "blue=0", "green=100", "--wait", "5s")).code)
+
+        codes = []
+        story = self.assert_script_holds(script, 15, "problem zero_share_serves", hosts=2, features=["virtual", "balancer", "colours", "warm-up"])
+
+        self.assertEqual(codes, [1, 0, commands.LATE])
+        self.assert_told(story, "would have no serving instance left")
+
     def test_a_drain_names_a_host_whose_virtual_addresses_have_no_agent(self):
         async def script(turn):
             stopped = turn.world.simulator.spawn(faults.agent_stopped(turn))

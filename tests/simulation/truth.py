@@ -5,7 +5,7 @@ import math
 from collections.abc import Callable, Iterable
 
 from guarantees import is_seen
-from outage_judge import ALERT_GAP, FLAPPING_LASTS, Fault, Request
+from outage_judge import ALERT_GAP, ANY, COPY_TIME, FLAPPING_LASTS, Fault, Request
 from simulator import REFUSED, RESET
 from world import CORE_PORT, DISK, PEER_PORT, Host, Instance, Rule, Site, World
 
@@ -228,6 +228,63 @@ def may_be_answered(instance: Instance | None, address: str, client: Host) -> bo
     return not is_withdrawn and find_defect(instance, client) not in ("ended", "ill", "role", "lost")
 
 
+def list_splits(site: Site, service: str, since: float) -> set[str]:
+    """Returns the splits that the service may have had since then, in the words of `status`. The empty text stands for none."""
+    writes = [write for write in site.hosts[0].world.history.writes if write.key == (site.name, "split", service)]
+    last = max((write.begun for write in writes if write.is_acknowledged and write.ended <= since), default=-math.inf)
+    return {str(write.value) for write in writes if write.ended >= last} | ({""} if last == -math.inf else set())
+
+
+def list_recent_splits(instance: Instance) -> set[str]:
+    return list_splits(instance.host.site, instance.service, instance.host.world.now - COPY_TIME)
+
+
+def gives_nothing(split: str, instance: Instance) -> bool:
+    return f"{instance.colour} 0 %" in split
+
+
+def may_have_zero_share(instance: Instance) -> bool:
+    return any(split == ANY or gives_nothing(split, instance) for split in list_recent_splits(instance))
+
+
+def may_be_split_off(instance: Instance) -> bool:
+    """Whether a split may leave it out of a DNS answer that has another instance."""
+    return may_have_zero_share(instance) or any(split.endswith("--dns") for split in list_recent_splits(instance))
+
+
+def list_peers(instance: Instance) -> list[Instance]:
+    """Returns the instances of its service in its site, with itself."""
+    return [each for each in instance.host.world.instances if each.service == instance.service and each.host.site is instance.host.site]
+
+
+def can_take_clients(instance: Instance, client: Host) -> bool:
+    """Whether it has a share, and nothing may keep it from the clients on this host."""
+    return (not may_have_zero_share(instance) and is_expected(instance, client) and reaches(client, instance.host, instance.port)
+            and is_at_rest([instance], client) and not may_be_kept_out(instance))
+
+
+def may_serve_with_zero_share(instance: Instance) -> bool:
+    return may_have_zero_share(instance) and not any(can_take_clients(each, each.host) for each in list_peers(instance))
+
+
+def is_kept_for_its_tag(instance: Instance, client: Host, living: list[Instance]) -> bool:
+    """Whether it is silent, and the last one with a tag that the client's host may know from no split."""
+    splits = list_splits(instance.host.site, instance.service, client.cut_off_since - COPY_TIME)
+    return (bool(instance.colour and splits & {"", ANY}) and not reaches(client, instance.host, instance.port)
+            and all(each.colour != instance.colour or each.host.site is not client.site for each in living))
+
+
+def must_be_spared(instance: Instance, client: Host, way: str, opened: float) -> bool:
+    """Whether `roster split` has promised that it gets no connection which this host has opened then."""
+    site = instance.host.site
+    followed = site.split_followed.get(instance.service, math.inf)
+    is_stuck = way == "kept" or way == "balancer" and (client.do_programs_fail or not client.free_bytes)
+    if opened <= followed or is_stuck or instance.is_copy or site is not client.site and client.world.rules:
+        return False
+    return (all(gives_nothing(split, instance) for split in list_splits(site, instance.service, followed))
+            and any(can_take_clients(each, client) for each in list_peers(instance)))
+
+
 def find_undisturbed(instance: Instance, client: Host) -> float:
     """Returns since when the client's site has reached this instance of another site, which has served all the time. Infinity if it does not now."""
     world, site, other = client.world, client.site, instance.host.site
@@ -309,6 +366,7 @@ def explain(request: Request, client: Host, peer: tuple[str, int] | None) -> Req
     facts |= {"external instances"} if target and any(each.host not in each.host.site.hosts for each in world.instances
                                                      if each.host.site is target.host.site and each.source) else set()
     facts |= list_source_facts(concerned)
+    facts |= {"kept for its tag"} if target and event == "coreless" and is_kept_for_its_tag(target, client, living) else set()
     facts |= {"unaware of a full core"} if may_overlook_full_core(client) else set()
     if world.has("asked") and any(kind == "resets" and request.begun - 10 < time.ended <= request.begun for kind, time in world.steps):
         facts.add("asked, just after resets")

@@ -19,6 +19,8 @@ from simulator import Connection, Process, Result, Simulator
 DISK = 50 << 30  # free bytes of a healthy host
 CORE_PORT, PEER_PORT = 2281, 2888
 START_AGAIN = 75
+DEPLOYED = ("web", "api")  # These services may have colours and a warm-up.
+COLOURS = ("blue", "green")  # the tags by which services are split
 
 
 class Site:
@@ -43,6 +45,7 @@ class Site:
         self.drained_safely: list[Instance] = []  # These served when a drain began without a warning.
         self.drain_began = 0.0
         self.links_changed = 0.0
+        self.split_followed: dict[str, float] = {}  # by service: when `roster split` has last succeeded
         self.restored: list[tuple[float, float]] = []  # the times in which a backup was restored
         self.taken_back: set[tuple[str, ...]] = set()  # the keys that were written after such a backup
 
@@ -192,6 +195,8 @@ class Instance:
         self.host, self.service, self.port, self.source = host, service, port, source
         self.check = check  # "http", "tcp", "role", or none
         self.id = f"{service}-{host.node}"
+        earlier = sum(each.service == service and each.host.site is host.site for each in host.world.instances)
+        self.colour = COLOURS[earlier % 2] if service in DEPLOYED and host.world.has("colours") else ""
         self.state, self.is_primary = "serving", False
         self.is_stale = False  # It has been replaced as the primary, but tells its check that it still is.
         self.is_registered: bool | None = True  # None here and below: the operator cannot know
