@@ -66,6 +66,17 @@ json::array encode_following_sinks(const agent::sinks::HostReports& reports,
     return rows;
 }
 
+// A pattern would also match a mistyped name.
+bool has_sink_of_name(const agent::sinks::HostReports& reports, const std::string& service) {
+    const auto is_it = [&](const auto& named) {
+        return agent::catalog::is_same_name(named, service);
+    };
+    for (const auto& [host, sinks] : reports)
+        for (const auto& [name, sink] : sinks)
+            if (std::ranges::any_of(sink.services, is_it)) return true;
+    return false;
+}
+
 std::string describe_unseen_clients(const std::vector<HostFacts>& all) {
     std::string unseen = "Roster cannot see lookups through libnss-roster, programs that keep an "
                          "answer or have a fixed address, or clients in other sites.";
@@ -108,16 +119,18 @@ coord::Task<Response> get_clients(SinkApi& api, const Request& request) {
     auto& why = answers->why;
     std::ranges::sort(facts, {}, &HostFacts::node);
     auto lookups = encode_last_lookups(facts);
-    if (!has_instances && lookups.empty())
-        co_return plain(404,
-                        "Service \"" + name + "\" has no instances" +
-                            (why.empty() ? ", and no host remembers a lookup of it" : "; " + why));
-    if (has_instances && !has_addresses)
-        add_reason(why, "no instance has an IP address and a port");
-    auto units = has_addresses ? encode_connected_units(facts, why) : json::array();
     std::optional<agent::sinks::HostReports> reports;
     if (api.catalog.connected()) reports = co_await read_sink_reports(api);
     if (!reports) add_reason(why, "the core does not list the sinks");
+    if (!has_instances && lookups.empty() && !(reports && has_sink_of_name(*reports, name)))
+        co_return plain(404,
+                        "Service \"" + name + "\" has no instances" +
+                            (why.empty()
+                                 ? ", no sink names it, and no host remembers a lookup of it"
+                                 : "; " + why));
+    if (has_instances && !has_addresses)
+        add_reason(why, "no instance has an IP address and a port");
+    auto units = has_addresses ? encode_connected_units(facts, why) : json::array();
     const json::object out{
         {"Clients", std::move(units)},
         {"Sinks", reports ? encode_following_sinks(*reports, request) : json::array()},

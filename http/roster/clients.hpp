@@ -4,7 +4,7 @@
 // Fed by:  Router; all hosts, through Questions; the reports of their sinks.
 // Read by: `roster services NAME --clients`, the page.
 // Thread:  http.
-// Holds:   it also answers for a service without instances, while any host remembers a lookup.
+// Holds:   it also answers for a service without instances, while a sink or a lookup names it.
 // Fails:   `Why` names the hosts that have not answered. 404 if nobody knows the name.
 
 #include "http/roster/parts.hpp"

@@ -64,7 +64,8 @@ json::object encode_endpoint(const agent::sinks::DesiredInstance& instance) {
 // Standby instances get the next priority. Priorities start at 0 and have no gaps.
 // If all instances drain, Envoy would send them all traffic (its panic mode). So it gets an empty
 // list then; requests in progress still finish.
-json::array encode_localities(const std::vector<agent::sinks::DesiredInstance>& instances) {
+json::array encode_localities(const agent::sinks::DesiredService& service) {
+    const auto& instances = service.instances;
     const bool all_drain = std::all_of(
         instances.begin(), instances.end(), [](const auto& instance) { return instance.draining; });
     if (all_drain) return {};
@@ -79,7 +80,7 @@ json::array encode_localities(const std::vector<agent::sinks::DesiredInstance>& 
         const int priority = instance.backup && !all_stand_by ? 1 : 0;
         auto& locality = localities[{priority, instance.zone}];
         locality.endpoints.emplace_back(encode_endpoint(instance));
-        locality.weight += instance.weight;
+        locality.weight += service.is_steered && !instance.draining ? instance.weight : 1U;
     }
     json::array out;
     for (auto& [place, locality] : localities) {
@@ -96,7 +97,7 @@ json::object encode_assignment(const std::string& cluster,
                                const agent::sinks::DesiredService& service) {
     return {{"@type", assignment_type},
             {"cluster_name", text(cluster)},
-            {"endpoints", encode_localities(service.instances)}};
+            {"endpoints", encode_localities(service)}};
 }
 
 agent::sinks::SinkAnswer sink_answer(std::uint64_t version,
@@ -149,14 +150,15 @@ public:
                          closed = closed_sites_,
                          index = find_scope().index](List& list) {
             auto service = view ? agent::sinks::desire(*view, {}) : agent::sinks::DesiredService{};
-            list.extra =
-                std::make_shared<const agent::sinks::SinkAnswer>(sink_answer(index, service));
+            auto answer = sink_answer(index, service);
             for (const auto& site : closed)
                 std::erase_if(service.instances, [&](const auto& instance) {
                     return instance.node.ends_with(agent::catalog::node_in_site("", site));
                 });
-            list.body = std::make_shared<const Body>(
-                "\"resources\":[" + json::serialize(encode_assignment(cluster, service)) + "]}");
+            const auto resource = json::serialize(encode_assignment(cluster, service));
+            answer.digest = std::hash<std::string>()(resource);
+            list.extra = std::make_shared<const agent::sinks::SinkAnswer>(std::move(answer));
+            list.body = std::make_shared<const Body>("\"resources\":[" + resource + "]}");
             list.own_bytes = 2 * list.body->size();
         };
         return recipe;

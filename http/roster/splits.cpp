@@ -32,8 +32,6 @@ namespace {
 using agent::catalog::Split;
 using agent::verdict::SplitState;
 
-constexpr const char* first_release_with_splits = "0.6.0";
-
 // A service's split, with the instances that its state points to. Either may be missing.
 struct SplitLook {
     SplitLook(const Api& api, std::string name)
@@ -96,11 +94,18 @@ void warn_of_groups(const SplitLook& look, json::array& warnings) {
                     find_group(*look.split, first).tag));
 }
 
-// Returns the hosts whose agents know no splits.
+// Returns the hosts whose agents know no splits, and the linked sites that have such hosts.
 std::vector<std::string> find_hosts_without_splits(const Api& api) {
     std::vector<std::string> hosts;
     for (const auto& [name, node] : api.catalog.nodes())
-        if (is_older_than(node->record, first_release_with_splits)) hosts.push_back(name);
+        if (agent::catalog::ignores_splits(node->record)) hosts.push_back(name);
+    const auto* const sites = api.catalog.sites();
+    if (sites == nullptr) return hosts;
+    for (const auto& site : sites->all) {
+        const auto& report = site.record.report;
+        if (&site != sites->own() && !(report && report->follows_splits))
+            hosts.push_back("hosts in site " + site.name);
+    }
     return hosts;
 }
 
@@ -116,13 +121,13 @@ void find_lagging_sinks(const Api& api,
     const auto version = split_version(look.instances());
     for (const auto& [host, sinks] : reports) {
         const auto node = api.catalog.find_node(host);
-        if (node && is_older_than(node->record, first_release_with_splits)) continue;
+        if (node && agent::catalog::ignores_splits(node->record)) continue;
         for (const auto& [name, sink] : sinks) {
             if (!agent::sinks::follows(sink.services, look.service)) continue;
             const auto applied = sink.splits.find(agent::fold_case(look.service));
             const bool is_behind = version != (applied == sink.splits.end() ? 0 : applied->second);
             const auto named = agent::sinks::name_sink(name, host);
-            if (sink.ignores_splits.empty() && (is_behind || holds(sink, left_out)))
+            if (sink.ignores_splits != "tags" && (is_behind || holds(sink, left_out)))
                 waits.emplace_back(text(named));
             if (!sink.ignores_splits.empty() && look.split)
                 warnings.emplace_back(text(named +
@@ -143,9 +148,10 @@ coord::Task<Response> tell_split_waits(SinkApi& api, const Request& request) {
     json::array warnings;
     warn_of_groups(look, warnings);
     if (const auto old = find_hosts_without_splits(api); !old.empty() && look.split)
-        warnings.emplace_back(text("the answers and balancers of hosts before release 0.6.0 ignore "
-                                   "the split: " +
-                                   name_some_hosts(old)));
+        warnings.emplace_back(
+            text("the answers, balancers and jobs of hosts before release 0.6.0 ignore "
+                 "the split: " +
+                 name_some_hosts(old)));
     if (reports)
         find_lagging_sinks(api, look, *reports, waits, warnings);
     else
@@ -187,17 +193,23 @@ coord::Task<Response> store_split(SiteApi& api, std::optional<Split> split, Prep
     co_return response;
 }
 
+// A server trusts a host that passes a request on without a token: that host has checked its caller.
+coord::Task<std::optional<Response>> refuse_splitter(Api& api, const Request& request) {
+    using agent::rights::Access;
+    using agent::rights::Resource;
+    const auto who = co_await api.gate.complete(request.principal);
+    if (who->caller.host.empty() || !who->token.empty()) {
+        if (auto refused =
+                api.gate.refuse(*who, Resource::service, request.parameter, Access::write))
+            co_return plain(403, std::move(refused->message));
+    }
+    co_return refuse_split_name(request.parameter);
+}
+
 // Without `split`, it ends the service's.
 coord::Task<Response>
 change_split(SiteApi& api, const Request& request, std::optional<Split> split) {
     const auto& service = request.parameter;
-    if (auto refusal = refuse_split_name(service)) co_return std::move(*refusal);
-    const auto who = co_await api.gate.complete(request.principal);
-    if (who->caller.host.empty() || !who->token.empty()) {
-        auto refused = api.gate.refuse(
-            *who, agent::rights::Resource::service, service, agent::rights::Access::write);
-        if (refused) co_return plain(403, std::move(refused->message));
-    }
     if (api.stores.server_requests.is_member()) {
         auto passed = co_await pass_to_server(api, request);
         if (passed.status == 404) co_return plain(501, "The servers have a release before 0.6.0");
@@ -251,6 +263,7 @@ coord::Task<Response> get_split(SinkApi& api, const Request& request) {
 }
 
 coord::Task<Response> put_split(SiteApi& api, const Request& request) {
+    if (auto refusal = co_await refuse_splitter(api, request)) co_return std::move(*refusal);
     auto shares = agent::catalog::parse_shares(request.all("share"));
     if (!shares.value) co_return plain(400, "Invalid split: " + shares.error);
     const std::optional<Split> split = Split{std::move(*shares.value), request.has("dns")};
@@ -258,7 +271,9 @@ coord::Task<Response> put_split(SiteApi& api, const Request& request) {
 }
 
 coord::Task<Response> delete_split(SiteApi& api, const Request& request) {
-    return change_split(api, request, std::nullopt);
+    if (auto refusal = co_await refuse_splitter(api, request)) co_return std::move(*refusal);
+    const std::optional<Split> none;
+    co_return co_await change_split(api, request, none);
 }
 
 }  // namespace http

@@ -144,13 +144,18 @@ public:
         if (!ignore.empty() && !sources::parse_switch(ignore).has_value())
             fail(name_wrong_label("roster.ignore", "true or false"));
         ServiceDefinition service;
-        fail(sources::read_labels(
-            labels_,
-            {"roster.port", "roster.check", "roster.id", "roster.network", "roster.ignore"},
-            ',',
-            service,
-            left_out_));
+        fail(sources::read_labels(labels_,
+                                  {"roster.port",
+                                   "roster.check",
+                                   "roster.id",
+                                   "roster.network",
+                                   "roster.ignore",
+                                   "roster.warm_up"},
+                                  ',',
+                                  service,
+                                  left_out_));
         if (!fault_.empty()) return {{}, fault_};
+        read_warm_up(service);
         const auto has = [&](auto is_wanted) {
             return std::ranges::any_of(labels_, [&](auto& one) { return is_wanted(one.first); });
         };
@@ -174,6 +179,16 @@ public:
 private:
     void fail(std::string fault) {
         if (fault_.empty()) fault_ = std::move(fault);
+    }
+
+    void read_warm_up(ServiceDefinition& service) {
+        const auto text = sources::find_label(labels_, "roster.warm_up");
+        const auto time = net::parse_duration(text);
+        if (time && *time <= warm_up_max)
+            service.warm_up = *time;
+        else if (!text.empty())
+            left_out_.add(
+                name_wrong_label("roster.warm_up", "a duration of at most 24h, such as 60s"));
     }
 
     // ---- addresses and ports

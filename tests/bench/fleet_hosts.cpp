@@ -64,7 +64,7 @@ struct Feed {
     FeedScope scope = FeedScope::everything;
 };
 // A feed's id is its position.
-constexpr std::array<Feed, 15> feeds{{{"/services", 2, FeedScope::chosen_and_names},
+constexpr std::array<Feed, 16> feeds{{{"/services", 2, FeedScope::chosen_and_names},
                                       {"/roster/nodes", 1, FeedScope::chosen},
                                       {"/roster/repairs", 1, FeedScope::chosen},
                                       {"/roster/findings"},
@@ -78,7 +78,8 @@ constexpr std::array<Feed, 15> feeds{{{"/services", 2, FeedScope::chosen_and_nam
                                       {"/roster/consul", 2},
                                       {"/roster/dns"},
                                       {"/roster/drained", 2},
-                                      {"/roster/asks"}}};
+                                      {"/roster/asks"},
+                                      {"/roster/splits"}}};
 constexpr std::size_t services_feed = 0;
 constexpr std::size_t nodes_feed = 1;
 constexpr std::size_t repairs_feed = 2;

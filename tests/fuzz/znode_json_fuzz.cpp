@@ -9,6 +9,7 @@
 #include "agent/cluster/authority/founding.hpp"
 #include "agent/cluster/authority/invitation.hpp"
 #include "agent/cluster/keys/kv.hpp"
+#include "agent/discovery/catalog/split.hpp"
 #include "agent/discovery/connections/saved_addresses.hpp"
 #include "agent/discovery/connections/virtual_address.hpp"
 #include "agent/discovery/expectations/failures.hpp"
@@ -225,6 +226,9 @@ void read_small_records(std::string_view text) {
     static_cast<void>(agent::decode_fields<agent::silent_hosts::Statement>(text));
     static_cast<void>(agent::overview::decode_question(text));
     static_cast<void>(agent::overview::decode_answers(text));
+    if (const auto split = agent::catalog::decode_split(text).value)
+        expect(checked_again(*split, agent::catalog::decode_split).rest() <= agent::all_percent);
+    static_cast<void>(agent::catalog::parse_shares({std::string(text)}));
 }
 
 void read_recent_drains(std::string_view lines) {

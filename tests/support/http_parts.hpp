@@ -68,7 +68,10 @@ struct HttpParts {
                            .quarantine = *quarantine,
                            .questions = questions,
                            .look_at_this_host = []() -> coord::Task<void> { co_return; }},
-                .site = {.expectations = expectations, .sites = site_store, .links = links},
+                .site = {.expectations = expectations,
+                         .sites = site_store,
+                         .links = links,
+                         .client = client},
                 .extensions = agent::modules::program().api};
     }
     static coord::Task<agent::overview::HostFacts>

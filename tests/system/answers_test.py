@@ -22,7 +22,7 @@ from roster import BINARY, DIG_ON_LOOPBACK, PATIENCE, ROOT, SHORT_SESSION, Agent
 
 DOMAIN = "roster.internal"
 IT, PEER = "10.9.0.2", "10.9.0.3"
-DRAWS = 40  # An output that picks one of two instances misses one of them once in 2 ** 40 runs.
+DRAWS = 500  # An output that gives an instance 5 % misses it less than once in 2 ** 36 runs.
 COLUMNS = {"A": "addresses", ".one": "addresses", ".query": "addresses", "libnss": "addresses", "virtual": "addresses", "SRV": "SRV",
            "?passing": "`?passing`", "execute": "`execute`", "template": "balancers", "exec": "balancers", "haproxy": "balancers",
            "envoy": "balancers", "drain": "drain", "status": "status"}
@@ -30,7 +30,10 @@ SERVICES = {"passes": "passing", "warns": "warning", "fails": "failing", "has cl
             "is drained with `--now`": "maintenance", "is on a silent host": "silent", "is on a silent host, alone": "only",
             "is held, alone": "held", "fails, and the floor keeps it": "floor",
             "is kept out for flapping": "flapping", "is kept out for flapping, alone": "last", "fails with `dns-none-healthy`, alone": "open",
-            "has a greater `dns-priority`": "backup", "is in another zone": "distant"}
+            "has a greater `dns-priority`": "backup", "is in another zone": "distant", "has 5 % of a split": "canary", "has 0 % of a split": "blue",
+            "has 0 % of a split, alone": "reserve", "warms up": "cold"}
+SPLITS = {"canary": "it=5", "blue": "it=0", "reserve": "it=0"}
+MORE = {"canary": {"Tags": ["it"]}, "blue": {"Tags": ["it"]}, "reserve": {"Tags": ["it"]}, "cold": {"WarmUp": "1h"}}
 META = {"closed": {"dns-floor": "100"}, "floor": {"dns-floor": "100"}, "open": {"dns-none-healthy": "all"}, "backup": {"dns-priority": "2"}}
 NEAR = """
 node = "near"
@@ -214,11 +217,14 @@ class Table(Hosts):
         hosts = {"held": lost, "silent": silent, "only": silent}
         self.ports = {}
         for state, service in SERVICES.items():
-            name = self.register(hosts.get(service, self.far), service, "it", IT, "b" if service == "distant" else "a", Meta=META.get(service))
+            name = self.register(hosts.get(service, self.far), service, "it", IT, "b" if service == "distant" else "a", Meta=META.get(service),
+                                 **MORE.get(service, {}))
             self.ports[service] = self.port(name)
             if not state.endswith("alone"):
                 self.register(self.near, service, "peer", PEER)
             assert self.near.request("POST", "/v1/query", {"Name": service, "Service": {"Service": service}}).status == 200
+        for service, share in SPLITS.items():
+            self.near.put(f"/v1/roster/splits/{service}?share={share}")
         lost.kill()
         self.mark_silent("silent")
         self.far.put("/v1/agent/check/warn/service:warning-it")

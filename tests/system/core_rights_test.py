@@ -100,7 +100,7 @@ class Strangers(BareHosts):
                  "/roster/nodes/host2", "/roster/nodes/router", "/roster/kv", "/roster/kv/app%2Fname", "/roster/dns",
                  "/roster/drained/host9", "/roster/journal", "/roster/journal/host2-0000000099", "/roster/acl",
                  "/roster/consul/sessions", "/roster/renewals", "/roster/master",
-                 "/roster/authority", "/roster/findings/hosts", "/roster/hosts/host2", "/roster/expected/web",
+                 "/roster/authority", "/roster/findings/hosts", "/roster/hosts/host2", "/roster/expected/web", "/roster/splits/web",
                  "/roster/virtual/web", *OF_SITES, "/roster/locks", "/roster/locks/backup",
                  "/roster/queues/jobs", "/roster/barriers/start",
                  "/zookeeper/quota/roster"]

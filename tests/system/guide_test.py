@@ -122,6 +122,10 @@ class Guide(unittest.TestCase):
         wait_until("the agent answers", lambda: host.roster("ready", fails=None).returncode == 0)
         self.follow("tutorial")
 
+    def test_deploying(self) -> None:
+        self.start(1)
+        self.follow("deploying")
+
     def test_from_four_hosts_to_a_repaired_outage(self) -> None:
         hosts = self.start(4)
         install_nginx(hosts[0])

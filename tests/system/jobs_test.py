@@ -50,6 +50,7 @@ class Jobs(BareHosts):
             command("count", "echo $ROSTER_JOB >>runs; test ! -e broken"),
             command("gate", f"echo $ROSTER_JOB >>runs; {BINARY} jobs progress 40 waiting; echo at the gate; "
                             "until [ -e open ]; do sleep 0.1; done"),
+            command("restart", f"echo $ROSTER_JOB >>runs; {BINARY} deregister slow; {BINARY} register --name slow --warm-up 3s"),
             command("deaf", "trap '' TERM; echo $$ >pid; echo deaf; while :; do sleep 0.1; done"),
             command("boot", "echo $ROSTER_JOB >>runs", "reboots = true"),
             command("in-vain", "true", "recovery = '1s'"),
@@ -157,6 +158,22 @@ class Jobs(BareHosts):
         self.hosts[2].roster("register", "--name", "api")
         wait_until("api is known", lambda: self.ask("services", "api", host=self.first))
         self.assertEqual([code("service=web,api"), code("service=api")], [1, 0])
+
+    def test_the_next_host_waits_for_the_warm_up_and_the_pause(self):
+        first, second = self.hosts[:2]
+        for host in first, second:
+            host.roster("register", "--name", "slow", "--warm-up", "3s")
+        wait_until("both are warm", lambda: [one["Service"]["Weights"]["Passing"] for one in ask(first, "/v1/health/service/slow")] == [1, 1])
+        self.assertEqual(first.roster("jobs", "run", "count", "--on", "all", "--pause", "1s", fails=True).returncode, 2)
+
+        number = self.order("restart", "--on", "service=slow", "--batch", "1", "--pause", "1h", "--wait", "0s")["ID"]
+
+        waits = []
+        wait_until("the first host pauses", lambda: waits.append(self.job(number)["Turns"][0]["Why"]) or "pause" in waits[-1], 30)
+        self.assertTrue(any("warm-up" in why for why in waits), waits)
+        self.assertEqual((self.runs(number)[:2], [one["Service"]["Weights"]["Passing"] for one in ask(first, "/v1/health/service/slow")]), ([1, 0], [1, 1]))
+        first.roster("jobs", "cancel", str(number))
+        self.assertEqual(self.states(self.ended(number)), ["done", "skipped"])
 
     def test_a_job_outlives_its_caller_and_can_be_cancelled(self):
         with subprocess.Popen([*self.first.inside, BINARY, "jobs", "run", "deaf", "--on", "all", "--batch", "1"], stdout=subprocess.PIPE,

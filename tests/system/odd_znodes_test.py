@@ -24,9 +24,9 @@ TEXTS = ["", " ", ".", "..", "*", "_acme-challenge", "a.b", "A" * 64, "x" * 3000
 VALUES = [*TEXTS, None, True, 0, -1, 1, 65535, 65536, 2**31, 2**63 - 1, -2**63, 2**64, 1e300, 0.5, [], {}, [None], [[]], [""], [{}], {"": ""}]
 NAMES = ["_acme-challenge", "*", "a.b", "WEB", "@", "x@", "@x", "a@b@c", "%", "%2F", "%00", "-", "0", "99999999999999999999", "x" * 300, "other-0000000001"]
 AREAS = ("nodes namesakes hosts expected virtual failures drained tags sinks witnesses repairs asks dns locks elections shares files placed consul/sessions "
-         "checkers "
+         "checkers splits "
          "consul/lockdelay consul/queries consul/events renewals imports sites imported failover findings journal orders turns progress acl").split()
-ROUTES = ("roster/overview roster/services roster/journal roster/expected roster/sites roster/prometheus roster/locks roster/jobs roster/shares "
+ROUTES = ("roster/overview roster/services roster/journal roster/expected roster/splits roster/sites roster/prometheus roster/locks roster/jobs roster/shares "
           "roster/progress roster/files agent/members catalog/nodes catalog/services health/state/any health/service/web?explain session/list query "
           "event/list kv/?recurse acl/tokens acl/policies").split()
 
@@ -63,6 +63,7 @@ class OddZnodes(unittest.TestCase):
         agent.put("/v1/catalog/register", {"Node": "printer", "Address": "127.0.0.9", "Service": {"Service": "print", "Port": 631}})
         agent.put("/v1/roster/drain/ill?reason=why&until=1h")
         agent.put("/v1/roster/expected/web?count=2")
+        agent.put("/v1/roster/splits/web?share=canary=5&dns")
         session = agent.put("/v1/session/create", {"TTL": "1h"}).json()["ID"]
         agent.put(f"/v1/kv/lock?acquire={session}", "value")
         agent.put("/v1/query", {"Name": "nearest", "Service": {"Service": "web"}})

@@ -205,6 +205,22 @@ class Strangers(unittest.TestCase):
             self.assertEqual(expect(NOBODY, ("mine", 0), ("mine", None)), [200, 200])
             self.assertEqual(expect(0, ("roots", 0), ("declared", 0)), [200, 200])
 
+    @absent_if_asked
+    def test_a_split_needs_a_right_that_names_the_service(self):
+        server = self.agent('access_control = "on"', 'grant = [{ user = "nobody", may = ["register web"] }]')
+        member = self.join(server)
+        member.config.write_text('grant = [{ user = "nobody", may = ["register api"] }]\n' + member.config.read_text())
+        self.assertEqual(self.send(member, [("PUT", "/v1/agent/reload")], prefix=AFAR)[0][0], 200)
+
+        for agent, granted, other in ((server, "web", "api"), (member, "api", "web")):
+            requests = [("PUT", f"/v1/roster/splits/{granted}?share=a=5"), ("PUT", f"/v1/roster/splits/{other}?share=a=0"),
+                        ("DELETE", f"/v1/roster/splits/{other}")]
+            replies = self.send(agent, requests, prefix=[*agent.prefix, "setpriv", f"--reuid={NOBODY}"])
+            self.assertEqual([status for status, _ in replies], [200, 403, 403])
+
+        self.assertEqual([(one["Service"], one["Shares"], one["By"]) for one in server.get("/v1/roster/splits").json()],
+                         [(name, [{"Tag": "a", "Percent": 5}], f"user nobody on {node}") for name, node in (("api", "member"), ("web", server.node))])
+
     def test_a_user_cannot_lower_the_number_of_another_with_a_definition(self):
         agent = self.agent('access_control = "on"')
 

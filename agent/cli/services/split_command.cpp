@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 
 namespace agent::cli {
 namespace {
@@ -95,18 +96,20 @@ SplitProgress read_split_progress(const JsonReader& in) {
             in.text("LastResort")};
 }
 
-void warn_of_split(const Console& console, const SplitOptions& options, const SplitProgress& last) {
+// `told` has the warnings that are printed already.
+void warn_of_split(const Console& console,
+                   const SplitOptions& options,
+                   const SplitProgress& last,
+                   std::set<std::string>& told) {
     auto warnings = last.warnings;
-    const auto& split = last.split;
     const auto has_part = [](const auto& one) { return one.percent % all_percent != 0; };
-    if (!split.draws_address && std::ranges::any_of(split.shares, has_part))
-        warnings.push_back("a plain DNS answer cannot carry shares, so programs that look up " +
-                           options.service +
-                           ".service by DNS ignore them: add --dns, unless they "
-                           "use libnss-roster, a virtual address or a balancer");
+    if (!last.split.draws_address && std::ranges::any_of(last.split.shares, has_part))
+        warnings.push_back(
+            "a plain DNS answer cannot carry shares: add --dns if programs look up " +
+            options.service + ".service without libnss-roster");
     for (const auto& warning : warnings)
-        complain(console, "split", {exit_ok, "warning: " + warning});
-    warn_of_stale_hosts(console, options.waiting, last.target);
+        if (told.insert(warning).second)
+            complain(console, "split", {exit_ok, "warning: " + warning});
 }
 
 int complain_of_other_split(const Console& console, const catalog::Split& other) {
@@ -134,31 +137,37 @@ int await_split(const Console& console, const SplitOptions& options, const catal
     auto give_up = begin + wait.value_or(drain_wait_default);
     const ApiClient api(options.waiting.http_addr);
     std::optional<SiteWait> sites;
+    std::set<std::string> warned;
     for (;;) {
         auto read = read_object(api.get(options.path() + "?waits"), read_split_progress);
-        if (auto* failure = std::get_if<ApiFailure>(&read))
-            return complain(
-                console,
-                "split",
-                {exit_late, "the change is stored, but not confirmed: " + failure->message});
+        const bool waits = !wait || wait->count() > 0;
+        if (const auto* failure = std::get_if<ApiFailure>(&read)) {
+            constexpr int forbidden = 403;  // The question needs more rights than the change.
+            const bool is_late = waits && failure->status != forbidden;
+            return complain(console,
+                            "split",
+                            {is_late ? exit_late : exit_ok,
+                             std::string(is_late ? "" : "warning: ") +
+                                 "the change is stored, but not confirmed: " + failure->message});
+        }
         auto& last = std::get<SplitProgress>(read);
         auto& target = last.target;
         if (!target.is_core_away && !last.split.divides_like(wanted))
             return complain_of_other_split(console, last.split);
-        const bool waits = !wait || wait->count() > 0;
+        if (!waits && !last.last_resort.empty()) last.warnings.push_back(last.last_resort);
+        if (!target.is_core_away) warn_of_split(console, options, last, warned);
+        if (!waits) return exit_ok;
         if (!sites) sites.emplace(target);
-        if (waits) sites->add_waits(options.waiting, give_up, target);
+        sites->add_waits(options.waiting, give_up, target);
         const auto now = Clock::now();
         if (!wait && target.cached.count() > 0)
             give_up = std::max(give_up, now + target.cached + wait_after_caches);
         const bool is_done = target.waits.empty() && last.last_resort.empty();
-        if (waits && !is_done && now < give_up) {
+        if (!is_done && now < give_up) {
             pause_for(asking_pause);
             continue;
         }
-        if (!waits && !last.last_resort.empty()) last.warnings.push_back(last.last_resort);
-        warn_of_split(console, options, last);
-        if (!waits) return exit_ok;
+        warn_of_stale_hosts(console, options.waiting, target);
         if (!is_done)
             return complain_of_late_split(
                 console,

@@ -82,6 +82,8 @@ struct SiteReport {
     // Only if it has such a rule:
     std::vector<std::string> usable = {};  // itself, and the linked sites that it has not drained
     bool has_old_hosts = false;            // They ignore the rule.
+    // Always:
+    bool follows_splits = false;  // All its hosts know the splits of this site's services.
 
     bool operator==(const SiteReport&) const = default;
 };
@@ -158,6 +160,7 @@ constexpr auto fields_of(const SiteReport*) {
         Field{&SiteReport::partners, {.znode = "partners"}},
         Field{&SiteReport::usable, {.znode = "usable"}},
         Field{&SiteReport::has_old_hosts, {.znode = "oldHosts"}},
+        Field{&SiteReport::follows_splits, {.znode = "followsSplits"}},
     };
 }
 

@@ -613,13 +613,15 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     service.was_withheld = false;
     service.has_listed = !listed.empty();
     if (service.has_listed) living = living.changed({}, std::move(listed));
+    const auto* const split = find_split(splits_.get(), name);
+    const bool has_new_split = std::exchange(service.has_new_split, false);
+    if (split != nullptr || has_new_split)
+        living = put_into_groups(
+            split, std::move(living), has_new_split ? instances_of(nullptr) : before);
     auto held = guard_.apply(name, living, before, keep_lost(service, std::move(gone)), now);
-    if (!held.empty()) living = living.changed({}, std::move(held));
+    if (!held.empty()) living = put_into_groups(split, living.changed({}, std::move(held)), living);
     living = floor_.apply(name, std::move(living), before, now);
     living = silent_.mark(std::move(living), before, options_.clock_ms());
-    const auto& grouped =
-        std::exchange(service.has_new_split, false) ? instances_of(nullptr) : before;
-    living = put_into_groups(find_split(splits_.get(), name), std::move(living), grouped);
     auto vacancies = find_vacancies(service.view.get(), living, now);
     if (!vacancies.empty()) vacancies_end_.emplace(vacancies.front().until, name);
     return service.view = std::make_shared<const ServiceView>(

@@ -30,7 +30,8 @@ unsigned floor_of(const InstanceView& instance, unsigned otherwise) {
 
 bool may_be_kept(const InstanceView& instance) {
     return instance.may_be_failing_wrongly() && !instance.is_held() &&
-           instance.record.port() != 0 && !instance.has_priority() && !has_role(instance);
+           instance.record.port() != 0 && !instance.has_priority() && !has_role(instance) &&
+           !instance.has_zero_share();
 }
 
 Floor::Floor(unsigned percent)
@@ -100,7 +101,7 @@ Floor::count_lacking(const std::string& service, Failures& failures, const Insta
     }
     if (failing == 0) return 0;
     const auto serving =
-        static_cast<std::size_t>(std::ranges::count_if(now, &InstanceView::is_healthy));
+        static_cast<std::size_t>(std::ranges::count_if(now, &InstanceView::is_in_use));
     const auto wanted = ((serving + failing) * percent + whole_percent - 1) / whole_percent;
     return wanted - std::min(wanted, serving);
 }

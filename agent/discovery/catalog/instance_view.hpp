@@ -87,6 +87,8 @@ public:
     [[nodiscard]] bool is_steered() const { return is_steered_; }
     // The split of its service gives its group 0 %.
     [[nodiscard]] bool has_zero_share() const;
+    // It is healthy, and no split keeps it in reserve.
+    [[nodiscard]] bool is_in_use() const { return is_healthy() && !has_zero_share(); }
     // Only checks that may be wrong keep it out.
     [[nodiscard]] bool may_be_failing_wrongly() const;
     // It would be at least this healthy if its agent did not keep it out for flapping.

@@ -66,6 +66,8 @@ Parsed<std::vector<Share>> parse_shares(const std::vector<std::string>& words);
 // "canary 5 %, others 95 %"
 std::string describe(const Split& split);
 
+inline bool ignores_splits(const NodeRecord& host) { return is_older_than(host, "0.6.0"); }
+
 // All spellings of a name share the znode of its lower case.
 std::string split_path(std::string_view service);
 std::string encode(const Split& split);

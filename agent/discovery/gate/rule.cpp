@@ -171,8 +171,19 @@ private:
         return allows(&wanted_) || std::any_of(rest.holders.begin(), rest.holders.end(), allows);
     }
 
-    [[nodiscard]] Verdict judge_service(const Concerned& service) const {
+    // The number may include a group that a split keeps in reserve, or it may not.
+    [[nodiscard]] std::size_t count_expected(const Concerned& service) const {
         const auto expected = situation_.find_expected(service.name);
+        const auto view = situation_.find_service(service.name);
+        if (expected == 0 || !view) return expected;
+        const verdict::Capacity capacity(view->instances);
+        const auto reserve = static_cast<std::size_t>(std::ranges::count_if(
+            view->instances, [&](const auto& one) { return capacity.is_in_reserve(one); }));
+        return std::min(expected, std::max(expected, view->instances.size()) - reserve);
+    }
+
+    [[nodiscard]] Verdict judge_service(const Concerned& service) const {
+        const auto expected = count_expected(service);
         const auto rest = count_rest(service);
         if (!rest.has_any && service.ids.size() <= 1 && expected <= 1) return {};
         const auto needed = count_needed(expected);

@@ -128,6 +128,9 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     changes_.registered.insert(id);
     const bool is_same = !is_new && local.definition == service && local.source == source;
     if (is_same && source != Source::api) return;
+    // An instance that gets the setting while it serves is warm already.
+    if (!is_new && local.definition.warm_up.count() == 0 && service.warm_up.count() > 0)
+        local.warm_at = to_string(boot_clock_());
     renew(local, service, now_ms);
     if (is_same) return services_.put(id, local);
     const bool is_renamed = !is_new && local.definition.name != service.name;
@@ -135,9 +138,6 @@ void Registrations::store_service(ServiceDefinition service, Source source, std:
     if (is_new) count(local.owner, 1, 0);
     if (!service.enable_tag_override || service.tags != local.definition.tags)
         local.overridden_tags.reset();
-    // An instance that gets the setting while it serves is warm already.
-    if (!is_new && local.definition.warm_up.count() == 0 && service.warm_up.count() > 0)
-        local.warm_at = to_string(boot_clock_());
     has_warm_ups_ = has_warm_ups_ || service.warm_up.count() > 0;
     local.definition = std::move(service);
     const bool was_of_container = std::exchange(local.source, source) == Source::container;
@@ -159,6 +159,7 @@ void Registrations::renew(LocalService& local,
     if (before.address != service.address || before.port != service.port) {
         const auto restart = restarting_.extract(service.id);
         local.seen_port = {};
+        local.warm_at.clear();
         if (restart && restart.mapped() == address_and_port(service))
             local.seen_port = {.was_open = true, .closed_ms = now_ms, .has_just_closed = true};
     }

@@ -16,7 +16,8 @@ bool shows_restart(const Check& check, bool sees_port) {
         what.id.starts_with(reach_check_prefix))
         return true;
     const bool is_added_by_agent = what.id.starts_with("_service_");
-    return !sees_port && !is_added_by_agent;
+    // A TTL also expires while the agent is away.
+    return !sees_port && !is_added_by_agent && what.kind != CheckKind::ttl;
 }
 
 }  // namespace

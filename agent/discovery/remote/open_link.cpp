@@ -5,6 +5,7 @@
 #include "agent/base/net/duration.hpp"
 #include "agent/discovery/catalog/remote_tree.hpp"
 #include "agent/discovery/catalog/saved_catalog.hpp"
+#include "agent/discovery/catalog/split.hpp"
 #include "agent/discovery/failover/exclusive.hpp"
 #include "agent/discovery/failover/failover.hpp"
 #include "coord/base/async.hpp"
@@ -114,8 +115,7 @@ void OpenLink::begin(std::int64_t confirmed) {
     for (const auto& node : known.nodes)
         each_address_of_agent(node->record,
                               [&](const auto& one) { options.own_hosts.insert(one); });
-    for (const auto& node : known.nodes)
-        if (failover::ignores_exclusive_rules(node->record)) old_hosts_.insert(node->record.name);
+    for (const auto& node : known.nodes) note_release(node->record);
     conversation_.emplace(Exporter(catalog.sites()->own()->name, terms_, services),
                           Receiver(std::move(options), catalog.remote().services()),
                           KeeperClock::now());
@@ -191,11 +191,16 @@ void OpenLink::publish(const catalog::Publication& publication, std::int64_t con
                 after->record, [&](const auto& address) { talk.receiver().add_own_host(address); });
     for (const auto& node : publication.nodes) {
         old_hosts_.erase(node.either().record.name);
-        if (node.after && failover::ignores_exclusive_rules(node.after->record))
-            old_hosts_.insert(node.after->record.name);
+        hosts_without_splits_.erase(node.either().record.name);
+        if (node.after) note_release(node.after->record);
     }
     tell_of_own_site(confirmed);
     if (talk.has_work()) wake_.cancel();
+}
+
+void OpenLink::note_release(const NodeRecord& host) {
+    if (failover::ignores_exclusive_rules(host)) old_hosts_.insert(host.name);
+    if (catalog::ignores_splits(host)) hosts_without_splits_.insert(host.name);
 }
 
 // It visits all services of other sites, so it runs once a second at most.
@@ -206,6 +211,7 @@ void OpenLink::find_needs() {
     const auto sites = catalog.sites();
     const auto* const site = sites ? sites->find(site_) : nullptr;
     report_.has_old_hosts = !report_.choices.empty() && !old_hosts_.empty();
+    report_.follows_splits = hosts_without_splits_.empty();
     report_.needs.clear();
     if (site != nullptr && !site->drain && !sites->rules.empty()) {
         for (const auto& [name, parts] : catalog.remote().services()) {

@@ -65,6 +65,7 @@ private:
     coord::Task<void> send();
     coord::Task<void> confirm(std::int64_t zxid);
     void tell_of_own_site(std::int64_t confirmed);
+    void note_release(const NodeRecord& host);
     void find_needs();
     [[nodiscard]] std::size_t room_max() const;
 
@@ -85,7 +86,8 @@ private:
     std::shared_ptr<const sites::Sites> told_;  // what `report_` was made of
     sites::SiteReport report_;
     std::set<std::string> old_hosts_;  // of this site; they ignore exclusive rules
-    bool has_news_ = true;             // since find_needs()
+    std::set<std::string> hosts_without_splits_;
+    bool has_news_ = true;  // since find_needs()
     TimePoint needs_due_;
     TimePoint busy_at_ = opened_;  // when the receiver last had something to write
     std::optional<Ending> ending_;

@@ -178,8 +178,10 @@ DesiredService desire(const catalog::ServiceView& service,
     const bool takes_next_site = std::ranges::none_of(choices, is_backup, &verdict::Choice::rule);
     for (const auto& choice : choices) {
         const auto& instance = *choice.instance;
-        if (choice.site == nullptr &&
-            (awaits_release(instance) || choice.rule == verdict::Rule::zero_share))
+        const bool is_split_out =
+            question.follows_split() && instance.has_zero_share() && !is_in(choice.rule);
+        desired.is_steered = desired.is_steered || choice.share;
+        if (choice.site == nullptr && (awaits_release(instance) || is_split_out))
             desired.drained.push_back(
                 {std::string(instance.record.id()), std::string(instance.record.node())});
         const bool is_next = takes_next_site && choice.rule == verdict::Rule::next_site;

@@ -59,7 +59,8 @@ struct DesiredService {
     // Instances that a drain may wait for, even if the target never had them: see awaits_release().
     // Those that a split leaves out are here, too.
     std::vector<InstanceKey> drained = {};
-    std::int64_t split = 0;  // the version of this site's split that the weights follow; 0: none
+    std::int64_t split = 0;   // the version of this site's split that the weights follow; 0: none
+    bool is_steered = false;  // A split or a warm-up has made the weights.
 
     bool operator==(const DesiredService&) const = default;
 };

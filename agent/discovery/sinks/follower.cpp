@@ -299,23 +299,30 @@ coord::Task<void> Follower::attempt() {
     pace_.began(Clock::now());
     auto outcome = co_await sink_->apply(set);
     const auto drained = drained_in(set);
+    const bool is_applied = !outcome.result.failed() && !outcome.is_behind;
+    if (is_applied) note_splits(set);
     if (outcome.is_old_served && !drained.empty()) {
         outcome.is_unfinished = true;
-    } else if (!outcome.result.failed() && !outcome.is_behind) {
+    } else if (is_applied) {
         if (!drained.empty()) refresh();
         auto released = common(drained, drained_in(desired_set()));
         std::erase_if(released, [&](const auto& name) { return outcome.busy.contains(name); });
-        release(std::move(released), set);
+        release(std::move(released));
     }
     settle(std::move(outcome), index);
 }
 
-void Follower::release(std::set<std::string> instances, const DesiredSet& applied) {
+void Follower::release(std::set<std::string> instances) {
+    if (instances == released_) return;
+    released_ = std::move(instances);
+    report();
+}
+
+void Follower::note_splits(const DesiredSet& applied) {
     std::map<std::string, std::int64_t> splits;
     for (const auto& service : applied)
         if (service->split != 0) splits.emplace(fold_case(service->name), service->split);
-    if (instances == released_ && splits == splits_) return;
-    released_ = std::move(instances);
+    if (splits == splits_) return;
     splits_ = std::move(splits);
     report();
 }

@@ -96,7 +96,8 @@ private:
     bool update(std::string_view name);
     void want(CatalogIndex index, SinkPace::TimePoint since);
     [[nodiscard]] SinkPace::TimePoint next_time() const;
-    void release(std::set<std::string> instances, const DesiredSet& applied);
+    void release(std::set<std::string> instances);
+    void note_splits(const DesiredSet& applied);
     [[nodiscard]] DesiredSet desired_set() const;
     [[nodiscard]] std::size_t count_left_out() const;
     [[nodiscard]] std::string find_failure() const;

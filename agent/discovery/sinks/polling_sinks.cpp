@@ -53,6 +53,9 @@ void PollingSinks::report(const PollingSink& sink, const SinkAnswer& newest, Kno
     // is a newer one.
     if (!known.applied && newest.version != 0 && known.version >= newest.version)
         known.applied = newest;
+    // A split may change without changing the response, which is then not sent again.
+    if (known.applied && newest.digest != 0 && known.applied->digest == newest.digest)
+        known.applied = newest;
     SinkReport report{{sink.service}};
     for (const auto& instance : newest.drained)
         if (known.applied && !known.applied->active.contains(instance))

@@ -30,6 +30,7 @@ struct SinkAnswer {
     std::set<std::string> active = {};   // they get new clients
     std::set<std::string> drained = {};  // an operator has drained them, or given them 0 %
     std::int64_t split = 0;              // as in DesiredService
+    std::size_t digest = 0;              // of the response; 0: unknown
 };
 
 struct PollingSink {

@@ -59,7 +59,7 @@ std::string explain_site(const Choice& choice) {
 
 std::string explain_weight(const Choice& choice) {
     if (choice.is_last_resort)
-        return "its group has 0 %, but no other group has a healthy instance";
+        return "its group has 0 %, but no healthy instance of its priority has a share";
     const auto percent = choice.instance->record.warm_up_percent();
     return percent ? "it is warming up, and has " + std::to_string(*percent) + " % of its weight"
                    : "";

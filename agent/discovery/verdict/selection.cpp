@@ -53,6 +53,9 @@ bool prefers_zone(std::vector<Choice>& choices, const Question& question, std::s
 bool prefer_zone_by_group(std::vector<Choice>& choices,
                           const Question& question,
                           std::size_t vacant) {
+    std::uint16_t least = UINT16_MAX;
+    for (const auto& choice : choices)
+        if (is_in(choice.rule)) least = std::min(least, choice.priority);
     std::map<std::string, std::vector<Choice*>> groups;
     for (auto& choice : choices)
         if (choice.site == nullptr)
@@ -61,6 +64,7 @@ bool prefer_zone_by_group(std::vector<Choice>& choices,
     for (const auto& [tag, members] : groups) {
         std::vector<Choice> healthy;
         for (const auto* member : members) {
+            if (member->priority > least) continue;
             auto& copy = healthy.emplace_back(*member);
             if (!copy.instance->is_healthy()) copy.rule = Rule::critical;
         }
@@ -148,20 +152,24 @@ void level_priorities(std::vector<Choice>& choices) {
     }
 }
 
-// Silence is early evidence. So it never empties an answer, and gives no clients to a stand-by.
-// Returns whether it has taken any instance out.
-bool leave_out_silent(std::vector<Choice>& choices) {
+// Silence is early evidence. So it never empties an answer, and gives no clients to a stand-by or to a
+// group with 0 %. Returns whether it has taken any instance out.
+bool leave_out_silent(std::vector<Choice>& choices, const Question& question) {
     const auto is_silent = [](const Choice& one) {
         return one.instance->is_silent() && is_in(one.rule);
     };
     if (std::ranges::none_of(choices, is_silent)) return false;
-    unsigned least = UINT_MAX;  // the priority of those that can take the clients
+    const auto rank_of = [&](const Choice& one) {
+        return std::pair<unsigned, bool>(
+            one.priority, question.follows_split() && one.instance->has_zero_share());
+    };
+    std::pair least(UINT_MAX, true);  // of those that can take the clients
     for (const auto& choice : choices)
         if (is_in(choice.rule) && !is_silent(choice) && weight_of(*choice.instance) > 0)
-            least = std::min<unsigned>(least, choice.priority);
+            least = std::min(least, rank_of(choice));
     bool has_left_out = false;
     for (auto& choice : choices) {
-        if (!is_silent(choice) || choice.priority < least) continue;
+        if (!is_silent(choice) || rank_of(choice) < least) continue;
         choice.rule = Rule::silent;
         has_left_out = true;
     }
@@ -222,7 +230,7 @@ Rule judge(const InstanceView& instance, const Question& question) {
 
 void weigh_list(std::vector<Choice>& choices, const Question& question) {
     for (auto& choice : choices) choice.priority = choice.instance->priority();
-    if (question.minds_silence) leave_out_silent(choices);
+    if (question.minds_silence) leave_out_silent(choices, question);
     leave_out_zero_shares(choices, question);
     weigh(choices, question);
 }
@@ -257,7 +265,7 @@ void select(std::vector<Choice>& choices, const Question& question, std::size_t 
         by_zone = false;
         level_priorities(choices);
     }
-    if (question.minds_silence && leave_out_silent(choices))
+    if (question.minds_silence && leave_out_silent(choices, question))
         by_zone = by_zone && prefers_zone(choices, question, vacant);
     if (leave_out_zero_shares(choices, question) && !is_abroad)
         by_zone = prefer_zone_by_group(choices, question, vacant);

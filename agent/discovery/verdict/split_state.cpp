@@ -15,7 +15,7 @@ std::string SplitState::describe_last_resort() const {
     const auto group = std::ranges::find_if(groups, &GroupState::is_last_resort);
     if (group == groups.end()) return {};
     return "the group " + name_group(group->share) +
-           " has 0 %, but gets clients, because no group with a share has a healthy instance";
+           " has 0 %, but gets clients, because no healthy instance of its priority has a share";
 }
 
 SplitState find_split_state(const catalog::Split& split,

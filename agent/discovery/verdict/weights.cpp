@@ -181,9 +181,12 @@ void weigh(std::vector<Choice>& choices, const Question& question) {
     for (const auto& [priority, exact] : by_priority) scale_weights(exact, question.weight_max);
 }
 
-Capacity::Capacity(const catalog::Instances& instances)
-    : has_share_(std::ranges::any_of(instances, [](const auto& one) {
-          return one.counts_as_capacity() && !one.has_zero_share();
-      })) {}
+Capacity::Capacity(const catalog::Instances& instances) {
+    std::pair<std::uint16_t, bool> first(UINT16_MAX, true);
+    for (const auto& one : instances)
+        if (one.counts_as_capacity())
+            first = std::min(first, {one.priority(), one.has_zero_share()});
+    has_share_ = !first.second;
+}
 
 }  // namespace agent::verdict

@@ -30,11 +30,15 @@ public:
     explicit Capacity(const catalog::Instances& instances);
 
     [[nodiscard]] bool has(const catalog::InstanceView& instance) const {
-        return instance.counts_as_capacity() && (!has_share_ || !instance.has_zero_share());
+        return instance.counts_as_capacity() && !is_in_reserve(instance);
+    }
+    [[nodiscard]] bool is_in_reserve(const catalog::InstanceView& instance) const {
+        return has_share_ && instance.has_zero_share();
     }
 
 private:
-    bool has_share_;  // An instance that counts has more than 0 %.
+    bool has_share_ =
+        false;  // An instance that counts, and has the first priority, has more than 0 %.
 };
 
 }  // namespace agent::verdict

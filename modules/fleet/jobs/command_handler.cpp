@@ -220,7 +220,7 @@ private:
             if (!missing.empty()) stable_since = Clock::now();
             const bool is_untouched = now.since_ms == before_.since_ms;
             const bool warms_up =
-                missing.empty() && !is_untouched && !now.warming.empty() && !task_.is_cancelled;
+                missing.empty() && now.warming_since_ms > before_.since_ms && !task_.is_cancelled;
             if (warms_up) missing = "the warm-up of " + now.warming;
             if (missing.empty() &&
                 (is_untouched || Clock::now() - stable_since >= options_.settling))

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 namespace agent::jobs {
 namespace {
@@ -42,7 +43,9 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
                                 registrar.service_health(id) != Health::critical;
             if (!serves) continue;
             ++serving.instances[name];
-            if (instance.record.warm_up_percent()) serving.warming = name;
+            if (instance.record.warm_up_percent() && instance.since_ms > serving.warming_since_ms)
+                std::tie(serving.warming, serving.warming_since_ms) =
+                    std::tie(name, instance.since_ms);
             serving.since_ms = std::max(serving.since_ms, instance.since_ms);
         }
     }

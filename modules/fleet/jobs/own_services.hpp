@@ -27,7 +27,8 @@ struct Serving {
     std::set<std::string> elsewhere = {};  // services that serve on another host, in lower case
     // Services whose instances are all broken, on all hosts, in lower case. A drained one is not broken.
     std::set<std::string> broken = {};
-    std::string warming = {};                  // a service whose instance here still warms up
+    std::int64_t warming_since_ms = 0;  // when the newest instance that warms up began to serve
+    std::string warming = {};           // its service
     std::chrono::milliseconds warm_up_max{0};  // the longest `warm_up` on this host
 
     bool operator==(const Serving&) const = default;
