@@ -88,7 +88,8 @@ class Client:
                 if error == RESET and not has_moved and not truth.may_be_reset(instance, host, self.opened):
                     world.compare(f"the connection of {host.name} to {self.service} at {peer[0]}", "it was closed", "it works")
             elif not error and instance and self.way != "kept" and self.opened >= max(instance.changed, instance.host.changed):
-                instance.served[host] = world.now
+                for known in [instance, *truth.list_reserves(instance, host)]:
+                    known.served[host] = world.now
             if self.way != "connection" or (self.connection and self.connection.error) or (not error and world.now > self.opened + self.lifetime):
                 self.hang_up()
 

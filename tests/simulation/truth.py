@@ -267,6 +267,13 @@ def may_serve_with_zero_share(instance: Instance) -> bool:
     return may_have_zero_share(instance) and not any(can_take_clients(each, each.host) for each in list_peers(instance))
 
 
+def list_reserves(instance: Instance, client: Host) -> list[Instance]:
+    """Returns its peers with 0 % that the client's host must know to live, although they serve nobody."""
+    if instance.service not in client.site.split_followed or instance.host.site is not client.site:
+        return []
+    return [each for each in list_peers(instance) if may_have_zero_share(each) and is_expected(each, client) and is_at_rest([each], client)]
+
+
 def is_kept_for_its_tag(instance: Instance, client: Host, living: list[Instance]) -> bool:
     """Whether it is silent, and the last one with a tag that the client's host may know from no split."""
     splits = list_splits(instance.host.site, instance.service, client.cut_off_since - COPY_TIME)
