@@ -5,7 +5,7 @@
 // Read by: `roster services NAME --clients`, the page.
 // Thread:  http.
 // Holds:   it also answers for a service without instances, while a sink or a lookup names it.
-// Fails:   `Why` names the hosts that have not answered. 404 if nobody knows the name.
+// Fails:   `Why` names the hosts that have not answered. 404 if no host knows the name.
 
 #include "http/roster/parts.hpp"
 

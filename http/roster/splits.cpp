@@ -71,7 +71,7 @@ json::object encode_split_look(const SplitLook& look) {
     return out;
 }
 
-// What an operator may not have meant.
+// Adds the likely mistakes in the split.
 void warn_of_groups(const SplitLook& look, json::array& warnings) {
     const auto warn = [&](const std::string& warning) { warnings.emplace_back(text(warning)); };
     if (!look.split) return;

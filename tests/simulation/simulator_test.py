@@ -137,6 +137,24 @@ class Mended(unittest.TestCase):
     def assert_told(self, story, words, times=1):
         self.assertEqual(sum(words in line for line in story), times, "\n".join(story))
 
+    def test_a_job_restarts_a_group_with_no_share_without_an_alarm(self):
+        async def script(turn):
+            await commands.set_split(turn, turn.site.hosts[0], "web", "blue=0 green=100")
+            with mock.patch.object(turn, "choose", lambda things: things[0]):
+                await commands.job(turn)
+
+        self.assert_script_holds(script, 1, features=["colours"])
+
+    def test_without_the_core_a_group_with_no_share_replaces_a_silent_one(self):
+        async def script(turn):
+            server = turn.site.hosts[0]  # It has the only green instance of web, and one of api.
+            for service in ("web", "api"):
+                await commands.set_split(turn, server, service, "blue=0 green=100")
+            await asyncio.sleep(6)
+            await faults.cut_power(turn, [server])
+
+        self.assert_script_holds(script, 60, features=["colours", "virtual", "balancer"])
+
     def test_a_source_that_lists_nothing_takes_no_living_instance_away(self):
         for source in ("containers", "kubernetes", "consul"):
             with self.subTest(source):

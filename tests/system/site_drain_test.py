@@ -42,6 +42,15 @@ class Drains(LinkedSites):
         self.assertGreater(self.east.record(self.west)["confirmed"], 0)
         self.assertEqual(self.west.first.lookup("web.service.east"), [])
 
+    def test_a_split_returns_when_the_other_site_follows_it(self):
+        for host, tag in ((self.trusted, "blue"), (self.plain, "green")):
+            host.register("shop", Tags=[tag])
+        wait_until("the other site has both", lambda: len(self.west.first.lookup("shop.service.east")) == 2)
+
+        self.assertEqual(self.plain.roster("split", "shop", "blue=0", "green=100").stderr, "")
+
+        self.assertEqual(self.west.first.lookup("shop.service.east"), [self.plain.address])
+
     def test_only_a_host_that_the_servers_let_operate_sets_rules_and_drains_the_site(self):
         for words in (("sites", "failover", "web"), ("drain", "--site")):
             self.assertIn("operate", self.plain.roster(*words, fails=True).stderr)

@@ -59,7 +59,7 @@ class Case(unittest.TestCase):
         return self.roster("split", service, *words, "--wait", "0s")
 
     def register(self, number, *tags, agent=None, **more):
-        """The instance has the id `number`, and the address 192.0.2.`number`. Nobody connects to it."""
+        """The instance has the id `number`, and the address 192.0.2.`number`. No program connects to it."""
         (agent or self.agent).put("/v1/agent/service/register", {
             "Name": "web", "ID": str(number), "Address": f"192.0.2.{number}", "Port": 8000 + number, "Tags": tags,
             "Check": {"TTL": "1h", "Status": "passing"}, **more})
@@ -301,7 +301,7 @@ class OtherHosts(Case):
             return [one["Sink"] for one in reply["Sinks"]] + [one["By"] for one in reply["Lookups"]]
 
         self.roster("services", "web")
-        wait_until("the sink is known, and looking is no lookup", lambda: (users("web"), users("api")) == (["edge"], []))
+        wait_until("the sink is known, and the command has not counted as a lookup", lambda: (users("web"), users("api")) == (["edge"], []))
         core = self.core()
         written = core.get("/services/web")[1], core.get("/roster/nodes/one")[1]
         self.agent.dig(f"blue.WEB.service.{DOMAIN}")

@@ -160,8 +160,12 @@ LocalAnswers::View LocalAnswers::mark_unreachable(const View& service) const {
         for (const auto tag : instance.record.tags()) their_tags.insert(tag);
     }
     InstanceEdit edit;
-    const auto has_other = [&](auto tag) { return their_tags.contains(tag); };
     for (const auto* instance : failing) {
+        // The plain name matters more than the name of the instance's group.
+        const auto group = instance->record.group().value_or(SplitGroup()).tag;
+        const auto has_other = [&](auto tag) {
+            return their_tags.contains(tag) || (catalog::is_same_name(tag, group) && !is_role(tag));
+        };
         const bool refuses = is_among(*instance, unreachable_.refusing);
         if (best == Health::critical || best > instance->health()) continue;
         if (!refuses && !std::ranges::all_of(instance->record.tags(), has_other)) continue;

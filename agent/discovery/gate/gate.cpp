@@ -5,7 +5,6 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/expectations/expectation.hpp"
 #include "agent/discovery/gate/waiters.hpp"
-#include "agent/discovery/verdict/weights.hpp"
 #include "coord/base/backoff.hpp"
 #include "coord/base/loop.hpp"
 #include "coord/recipe/mirror.hpp"
@@ -231,12 +230,11 @@ struct Gate::State {
             }
         }
         for (const auto& service : services) {
-            const verdict::Capacity capacity(service->instances);
             for (const auto& instance : service->instances) {
                 if (instance.record.node() != host) continue;
                 const std::pair key{service->name, std::string(instance.record.id())};
                 if (permit.is_whole_host || serving.contains(key))
-                    serving[key] = capacity.has(instance) && !is_down(host, key.second);
+                    serving[key] = instance.counts_as_capacity() && !is_down(host, key.second);
             }
         }
         permit.instances.clear();

@@ -102,7 +102,8 @@ public:
     [[nodiscard]] Verdict verdict() const {
         Verdict warning;
         for (const auto& [folded, service] : services_) {
-            auto verdict = service.loses_one ? judge_service(service) : Verdict();
+            const bool loses_one = service.loses_one && !takes_only_reserve(service);
+            auto verdict = loses_one ? judge_service(service) : Verdict();
             if (!verdict.why.empty()) verdict.service = service.name;
             if (!verdict.may_go()) return verdict;
             if (warning.why.empty()) warning = std::move(verdict);
@@ -171,7 +172,21 @@ private:
         return allows(&wanted_) || std::any_of(rest.holders.begin(), rest.holders.end(), allows);
     }
 
-    // The number may include a group that a split keeps in reserve, or it may not.
+    // Whether a split gives no clients to the instances of the request that are healthy.
+    [[nodiscard]] bool takes_only_reserve(const Concerned& service) const {
+        const auto view = situation_.find_service(service.name);
+        const auto& instances = catalog::instances_of(view.get());
+        const verdict::Capacity capacity(instances);
+        bool takes_reserve = false;
+        for (const auto& instance : instances.on_node(host_)) {
+            if (!service.ids.contains(instance.record.id())) continue;
+            if (capacity.has(instance)) return false;
+            takes_reserve = takes_reserve || capacity.is_in_reserve(instance);
+        }
+        return takes_reserve;
+    }
+
+    // Leaves out a group that a split keeps in reserve, as far as the expected number includes it.
     [[nodiscard]] std::size_t count_expected(const Concerned& service) const {
         const auto expected = situation_.find_expected(service.name);
         const auto view = situation_.find_service(service.name);

@@ -200,7 +200,7 @@ std::optional<std::chrono::milliseconds> Registrations::time_to_next_weight() co
 
 // ---- znodes
 
-// Whatever shows a restart also changes the instance's znode.
+// Every sign of a restart also changes the instance's znode.
 Changes Registrations::take_changes() {
     if (has_warm_ups_) {
         for (const auto& path : changes_.paths)

@@ -87,6 +87,7 @@ TEST_F(ContainerDeclaration, an_odd_label_is_left_out_and_named_without_its_valu
         {{{"roster.name", "web"}, {"roster.check", "unix:/HUSH://"}}, "roster.check"},
         {{{"roster.name", "web"}, {"roster.id", large}}, "roster.id"},
         {{{"roster.name", "web"}, {"roster.tags", large}}, "tags"},
+        {{{"roster.name", "web"}, {"roster.warm_up", "HUSH"}}, "roster.warm_up"},
         {{{"SERVICE_NAME", "web"}, {"SERVICE_NOTES", large}}, "SERVICE_NOTES"},
         {{{"SERVICE_NAME", "web"}, {"SERVICE_A.B", "HUSH"}}, "SERVICE_A.B"},
         {{{"SERVICE_CHECK_TTL", "HUSH"}}, "SERVICE_CHECK_TTL"},
@@ -101,6 +102,12 @@ TEST_F(ContainerDeclaration, an_odd_label_is_left_out_and_named_without_its_valu
         EXPECT_THAT(left_out.text(), HasSubstr(words));
         EXPECT_THAT(left_out.text(), testing::Not(HasSubstr("HUSH")));
     }
+}
+
+TEST_F(ContainerDeclaration, warms_up_as_its_label_says) {
+    const auto registered = services({{"roster.name", "web"}, {"roster.warm_up", "1m"}});
+
+    EXPECT_EQ(registered.at(0).warm_up, std::chrono::minutes(1));
 }
 
 TEST_F(ContainerDeclaration, a_label_that_was_meant_as_a_check_keeps_its_service_from_passing) {

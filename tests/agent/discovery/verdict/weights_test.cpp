@@ -35,7 +35,7 @@ void warm_to(std::uint16_t percent, catalog::InstanceView& instance) {
     instance.replace(record);
 }
 
-// What each instance gets by the weights of the answer's first priority.
+// Returns the percentage that each instance gets by the weights of the answer's first priority.
 Percents real_percents(const catalog::ServiceView& service, const Question& question = {}) {
     const auto choices = select(service, question);
     double total = 0;
