@@ -90,7 +90,7 @@ class Strangers(BareHosts):
         member.roster("register", "--name", "api", "--port", "81")
         own, tls = "127.0.0.1:2181", f"{first.address}:2281"
         made = ["/services/web/5f3c", "/services/web/1@router", "/roster/nodes/router", "/roster/locks/backup", "/kafka",
-                "/roster/queues/jobs", "/roster/barriers/start", "/roster/virtual/web",
+                "/roster/queues/jobs", "/roster/barriers/start", "/roster/virtual/web", "/roster/splits/web",
                 "/roster/drained/host9", "/roster/consul/sessions", "/zookeeper/quota/roster",
                 "/roster/journal/host2-0000000099", *OF_SITES]
         self.assertEqual(self.send(first, own, [("make", path) for path in made]), [""] * len(made), "root may")

@@ -347,7 +347,7 @@ class OneAgent(unittest.TestCase, Covering):
     def test_jobs(self):
         api = self.start("[[command]]\nname = 'nap'\nrun = ['/bin/sleep', '{seconds}']\nparams = { seconds = '[0-9]+' }\n")
         api.until("commands")
-        request = {"On": ["all"], "Params": {"seconds": "600"}, "Batch": "10%", "StopOnFailure": True, "Force": True,
+        request = {"On": ["all"], "Params": {"seconds": "600"}, "Batch": "10%", "StopOnFailure": True, "Pause": "1ms", "Force": True,
                    "DryRun": False, "Reason": "a test"}
         job = api.expect(200, "PUT", "commands/nap", request)["ID"]
         for target in ("commands", "jobs", f"jobs/{job}"):
@@ -376,7 +376,7 @@ class OneAgent(unittest.TestCase, Covering):
         api.until("files")
         self.agent.put("/v1/kv/web/a", "from a key")
         for push in ({"Files": {"a.conf": {"Content": "aGVsbG8K", "Executable": True}}, "Reason": "a test", "DryRun": False, "Overwrite": True},
-                     {"Files": {"a.conf": {"FromKey": "web/a"}}, "Keep": True, "On": ["all"], "Batch": "1", "StopOnFailure": True, "Force": True},
+                     {"Files": {"a.conf": {"FromKey": "web/a"}}, "Keep": True, "On": ["all"], "Batch": "1", "StopOnFailure": True, "Pause": "1ms", "Force": True},
                      {"Rollback": 1}):
             job = api.expect(200, "PUT", "files/web", push)["ID"]
             api.until("files/web", lambda shown, job=job: shown["Last"] and (shown["Last"]["Job"], shown["Last"]["Outcome"]) == (job, "activated"))

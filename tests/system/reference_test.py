@@ -17,7 +17,7 @@ PROBLEMS = {name: entry for group in tomllib.loads((ROOT / "agent/status/problem
 OTHER_WORDS = {
     "applied_index", "commit_index", "enable_tag_override", "failures_total", "if_safe", "instance_status", "known_datacenters", "known_servers",
     "leader_addr", "num_peers", "out_of_service", "overwrites_total", "raft_vsn", "socket_path", "tagged_addresses", "too_few", "vsn_max", "vsn_min",
-    "deregister_after", "grpc_use_tls", "http_method", "https_method", "https_proxy", "initial_status", "tls_skip_verify",
+    "deregister_after", "grpc_use_tls", "http_method", "https_method", "https_proxy", "initial_status", "tls_skip_verify", "warm_up",
 }
 
 
