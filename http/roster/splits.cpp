@@ -23,6 +23,7 @@
 #include <boost/json.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <utility>
 
@@ -79,9 +80,11 @@ void warn_of_groups(const SplitLook& look, json::array& warnings) {
     for (const auto& [share, instances, healthy, real_percent, is_last_resort] :
          look.state.groups) {
         if (healthy > 0 || (share.percent == 0 && (instances > 0 || share.tag.empty()))) continue;
-        const auto which = share.tag.empty() ? "is without these tags" : "has the tag " + share.tag;
+        const auto* verb = look.state.with_two_tags.empty() ? "has the tag " : "is in the group ";
+        const auto which = share.tag.empty() ? "is without these tags" : verb + share.tag;
         const auto result =
-            share.percent == 0 ? "" : fmt::format(", so its {} % go to the others", share.percent);
+            share.percent == 0 ? ""
+                               : fmt::format(", so its {} % go to the other groups", share.percent);
         warn(fmt::format("no {}instance {}{}", instances == 0 ? "" : "healthy ", which, result));
     }
     const auto& doubtful = look.state.with_two_tags;
@@ -92,6 +95,40 @@ void warn_of_groups(const SplitLook& look, json::array& warnings) {
                     first.record.id(),
                     doubtful.size() == 1 ? "" : fmt::format(", like {} more,", doubtful.size() - 1),
                     find_group(*look.split, first).tag));
+}
+
+// A tag may come before its instances. But if it is mistyped, the split must not move the clients of
+// other instances. Returns the refusal; empty if there is none.
+std::string find_mistyped_tag(const Split& split, const SplitLook& former) {
+    const auto& instances = former.instances();
+    const auto is_used = [&](const agent::catalog::Share& share) {
+        return std::ranges::any_of(instances,
+                                   [&](const auto& one) { return has_tag(one, share.tag); });
+    };
+    const auto names = [](const Split& one, const std::string& tag) {
+        return std::ranges::count(one.shares, tag, &agent::catalog::Share::tag) > 0;
+    };
+    const auto unknown = std::ranges::find_if(split.shares, [&](const auto& share) {
+        return !is_used(share) && !(former.split && names(*former.split, share.tag));
+    });
+    if (unknown == split.shares.end()) return {};
+    const auto refusal = "No instance has the tag " + unknown->tag + ", and the split would ";
+    const auto& groups = former.state.groups;
+    const auto has_instances = [](const auto& group) { return group.instances > 0; };
+    for (const auto& group : groups) {
+        const auto& tag = group.share.tag;
+        if (has_instances(group) && !tag.empty() && !names(split, tag) &&
+            std::ranges::count_if(groups, has_instances) > 1)
+            return refusal + "forget the share of " + tag + ": correct the tag, or name both";
+    }
+    const auto loses_all = [&](const auto& one) {
+        return split.rest() == 0 && find_group(split, one).tag.empty() && !one.has_zero_share();
+    };
+    const auto serves = [&](const auto& share) { return share.percent > 0 && is_used(share); };
+    const auto loser = std::ranges::find_if(instances, loses_all);
+    if (loser == instances.end() || std::ranges::none_of(split.shares, serves)) return {};
+    return refusal + "take all clients from " + std::string(loser->record.id()) +
+           ", whose tags it does not name: correct the tag, or leave it out";
 }
 
 // Returns the hosts whose agents know no splits, and the linked sites that have such hosts.
@@ -219,11 +256,13 @@ change_split(SiteApi& api, const Request& request, std::optional<Split> split) {
     if (split && splits != nullptr && splits->size() >= agent::catalog::splits_max &&
         find_split(splits, service) == nullptr)
         co_return plain(429, "Too many services have a split: see 'roster split'");
+    const SplitLook former(api, service);
+    auto refusal = split ? find_mistyped_tag(*split, former) : std::string();
+    if (!refusal.empty()) co_return plain(409, std::move(refusal));
     request.is_noted = true;
     PreparedNote note{&api.stores.notes, name_deed(request)};
-    const auto view = api.catalog.find_service(service);
     note.deed.kind = agent::journal::Subject::service;
-    note.deed.service = view ? view->name : service;
+    note.deed.service = former.view ? former.view->name : service;
     note.deed.what = split ? "split: " + describe(*split) : "split ended";
     note.deed.by = co_await find_author(api, request);
     if (split) split->by = note.deed.by;

@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import textwrap
+import time
 import unittest
 
 import cases
@@ -51,6 +52,7 @@ class Jobs(BareHosts):
             command("gate", f"echo $ROSTER_JOB >>runs; {BINARY} jobs progress 40 waiting; echo at the gate; "
                             "until [ -e open ]; do sleep 0.1; done"),
             command("restart", f"echo $ROSTER_JOB >>runs; {BINARY} deregister slow; {BINARY} register --name slow --warm-up 3s"),
+            command("start-late", f"{BINARY} deregister late; kill $(cat pid); sleep 0.5; {BINARY} register --name late --port 8099"),
             command("deaf", "trap '' TERM; echo $$ >pid; echo deaf; while :; do sleep 0.1; done"),
             command("boot", "echo $ROSTER_JOB >>runs", "reboots = true"),
             command("in-vain", "true", "recovery = '1s'"),
@@ -174,6 +176,36 @@ class Jobs(BareHosts):
         self.assertEqual((self.runs(number)[:2], [one["Service"]["Weights"]["Passing"] for one in ask(first, "/v1/health/service/slow")]), ([1, 0], [1, 1]))
         first.roster("jobs", "cancel", str(number))
         self.assertEqual(self.states(self.ended(number)), ["done", "skipped"])
+
+    def test_a_host_is_not_done_until_an_instance_without_a_check_listens_again(self):
+        def listen(seconds):
+            program = f"import socket, time; held = socket.create_server(('', 8099)); time.sleep({seconds})"
+            listener = self.enterContext(self.python(self.member, program))
+            self.addCleanup(listener.kill)
+            (self.member.directory / "pid").write_text(str(listener.pid))
+            return listener
+
+        def is_healthy():
+            return bool(ask(self.member, "/v1/health/service/late?passing"))
+
+        def is_missed():
+            listen(1.5).wait()
+            time.sleep(0.5)
+            return not is_healthy()
+
+        self.member.roster("register", "--name", "late", "--port", "8099")
+        wait_until("it is registered", is_healthy)
+        wait_until("the agent has seen it stop listening", is_missed)
+        listen(600)
+        wait_until("it listens", is_healthy)
+
+        number = self.order("start-late", "--on", "service=late", "--batch", "1", "--wait", "0s")["ID"]
+
+        wait_until("the job waits for it", lambda: "late" in self.job(number)["Turns"][0]["Why"] and is_healthy())
+        time.sleep(3)  # An instance must serve for two seconds.
+        self.assertEqual(self.states(self.job(number)), ["running"])
+        listen(600)
+        self.assertEqual(self.states(self.ended(number)), ["done"])
 
     def test_a_job_outlives_its_caller_and_can_be_cancelled(self):
         with subprocess.Popen([*self.first.inside, BINARY, "jobs", "run", "deaf", "--on", "all", "--batch", "1"], stdout=subprocess.PIPE,

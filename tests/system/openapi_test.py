@@ -376,7 +376,7 @@ class OneAgent(unittest.TestCase, Covering):
         api.until("files")
         self.agent.put("/v1/kv/web/a", "from a key")
         for push in ({"Files": {"a.conf": {"Content": "aGVsbG8K", "Executable": True}}, "Reason": "a test", "DryRun": False, "Overwrite": True},
-                     {"Files": {"a.conf": {"FromKey": "web/a"}}, "Keep": True, "On": ["all"], "Batch": "1", "StopOnFailure": True, "Pause": "1ms", "Force": True},
+                     {"Files": {"a.conf": {"FromKey": "web/a"}}, "Keep": True, "On": ["all"], "Batch": "1", "StopOnFailure": True, "Force": True},
                      {"Rollback": 1}):
             job = api.expect(200, "PUT", "files/web", push)["ID"]
             api.until("files/web", lambda shown, job=job: shown["Last"] and (shown["Last"]["Job"], shown["Last"]["Outcome"]) == (job, "activated"))

@@ -206,10 +206,24 @@ class Answers(Case):
 
         self.await_srv({1: 65535, 2: 65535})
 
+    def test_a_mistyped_tag_moves_no_clients(self):
+        self.register(1, "blue")
+        self.register(2, "green")
+        self.roster("split", "web", "green=5", "bleu=95", code=1)
+        self.split("green=5", "others=95")
+        self.roster("split", "web", "gren=0", code=1)
+        self.assertEqual(self.agent.get("/v1/roster/splits/web").json()["Shares"], [{"Tag": "green", "Percent": 5}])
+
+        self.split("green=0", "next=5")
+
+        self.await_srv({1: 65535})
+        self.assertIn("split", self.roster("services", "web", "--at", "0s").stderr)
+
     def test_bad_input_changes_nothing(self):
         self.split("canary=5")
         for words in (["canary=101"], ["a=60", "b=41"], ["a=5", "A=6"], ["canary"], ["=5"], ["a=-1"], ["a=2.5"], ["a="], ["a\n=5"],
-                      [f"t{number}=1" for number in range(21)], ["a=5", "--end"], ["--dns"], ["a=5", "--wait", "soon"]):
+                      ["a=5,b=95"], ["a=5", "others=90"], ["others=100"], [f"t{number}=1" for number in range(21)],
+                      ["a=5", "--end"], ["--dns"], ["a=5", "--wait", "soon"]):
             with self.subTest(words):
                 self.roster("split", "web", *words, code=2)
         self.roster("split", "canary=5", code=2)
@@ -340,7 +354,7 @@ class WarmUp(Case):
         self.register(1)
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         place = {"Address": "127.0.0.1", "Port": listener.getsockname()[1]}
-        self.register(2, WarmUp="300ms", **place)
+        self.register(2, WarmUp="2s", **place)
         wait_until("it is warm", lambda: self.percent() == 100)
         self.register(2, WarmUp="1h", **place)
         self.register(3, WarmUp="1h")
@@ -361,6 +375,18 @@ class WarmUp(Case):
 
         self.register(4, WarmUp="1h", Port=9)
         wait_until("another port is another program", lambda: self.percent(4) == 10)
+
+    def test_it_begins_again_when_a_slow_program_first_listens(self):
+        self.agent = self.start()
+        self.register(1)
+        with socket.socket() as program:
+            program.bind(("127.0.0.1", 0))
+            self.register(2, WarmUp="3s", Address="127.0.0.1", Port=program.getsockname()[1])
+            wait_until("the time is over", lambda: self.percent() == 100)
+
+            program.listen()
+
+            wait_until("it warms up", lambda: 0 < self.percent() < 100)
 
     def test_what_cannot_warm_up_is_told_so(self):
         self.agent = self.start()

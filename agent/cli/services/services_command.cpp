@@ -140,6 +140,14 @@ bool was_answered(const Instance& instance) {
     return instance.health == "passing" || instance.health == "warning";
 }
 
+bool may_have_been_split(const ServicesOptions& options, const std::vector<ChangeEntry>& since) {
+    if (std::ranges::any_of(since, [](const auto& one) { return one.what.starts_with("split"); }))
+        return true;
+    const auto split = ApiClient(options.http_addr)
+                           .get("/v1/roster/splits/" + coord::percent_encode(options.name));
+    return std::holds_alternative<net::HttpReply>(split);
+}
+
 // Prints the instances that were answered at an earlier time.
 int print_past(const Console& console, const ServicesOptions& options) {
     const auto fail = [&](ExitCode code, std::string why) {
@@ -179,7 +187,10 @@ int print_past(const Console& console, const ServicesOptions& options) {
                     "no instance of " + options.name + " was in the answers at " +
                         format_moment(*at_ms, console.clock_ms()));
     console.out << format_table(std::move(rows));
-    return exit_ok;
+    if (!may_have_been_split(options, std::get<0>(changes))) return exit_ok;
+    return fail(exit_ok,
+                "warning: a split may have kept clients from some of these: see 'roster journal " +
+                    options.name + "'");
 }
 
 void print_virtual_name(const Console& console, const net::HttpReply& reply) {

@@ -38,6 +38,17 @@ std::string tidy_shares(std::vector<Share>& shares) {
     return {};
 }
 
+// People type back what describe() prints. Returns why that makes no split; empty if it does.
+std::string take_out_others(std::vector<Share>& shares) {
+    const bool is_whole = Split{shares}.rest() == 0;
+    const auto is_others = [](const Share& one) {
+        return one.tag == "others" || one.tag == "(others)";
+    };
+    if (std::erase_if(shares, is_others) == 0 || (is_whole && !shares.empty())) return {};
+    return "\"others\" are the instances without a tag of the split, and get the rest: name only "
+           "tags, such as canary=5";
+}
+
 }  // namespace
 
 std::uint16_t Split::rest() const {
@@ -54,7 +65,8 @@ Parsed<std::vector<Share>> parse_shares(const std::vector<std::string>& words) {
         auto number = equals == std::string_view::npos ? "" : word.substr(equals + 1);
         if (number.ends_with('%')) number.remove_suffix(1);
         const auto percent = net::parse_decimal(number);
-        if (!percent || std::cmp_less(*percent, 0) || *percent > all_percent)
+        const bool is_list = word.find(',', word.find('=')) != std::string_view::npos;
+        if (!percent || std::cmp_less(*percent, 0) || *percent > all_percent || is_list)
             return {std::nullopt,
                     "\"" + coord::printable(valid_utf8(word, quoted_bytes_max)) +
                         "\" is not a share: write TAG=PERCENT with a whole number from 0 to 100, "
@@ -62,7 +74,9 @@ Parsed<std::vector<Share>> parse_shares(const std::vector<std::string>& words) {
         shares.push_back(
             {std::string(word.substr(0, equals)), static_cast<std::uint16_t>(*percent)});
     }
-    if (auto fault = tidy_shares(shares); !fault.empty()) return {std::nullopt, std::move(fault)};
+    auto fault = tidy_shares(shares);
+    if (fault.empty()) fault = take_out_others(shares);
+    if (!fault.empty()) return {std::nullopt, std::move(fault)};
     return {std::move(shares), {}};
 }
 

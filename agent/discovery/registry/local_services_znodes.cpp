@@ -143,10 +143,13 @@ void Registrations::set_seen_port(const std::string& id, SeenPort seen) {
     if (service.seen_port == seen) return;
     const auto saved = encode(service, std::nullopt);
     const auto before = std::exchange(service.seen_port, seen);
+    // A program that registers at its start may listen only much later.
+    const bool warms_up = seen.was_open && !before.was_open && !service.warm_at.empty();
+    if (warms_up) service.warm_at.clear();
     services_.put(id, service);
     if (encode(service, std::nullopt) != saved) changes_.keys.insert(to_key(service_key, id));
     if (before.closed_ms != seen.closed_ms || before.has_just_closed != seen.has_just_closed ||
-        before.has_expired != seen.has_expired)
+        before.has_expired != seen.has_expired || warms_up)
         touch_owner(id);
 }
 

@@ -460,9 +460,12 @@ void Picture::add_splits(const Reader& reader, Overview& to) const {
             line.name = view->name;
             line.serving = sum.serving;
             line.all = sum.all;
-            if (std::ranges::any_of(view->instances, &catalog::InstanceView::has_zero_share))
-                last_resort =
-                    find_split_state(*split, view->instances, question_).describe_last_resort();
+            if (std::ranges::any_of(view->instances, &catalog::InstanceView::has_zero_share)) {
+                const auto state = find_split_state(*split, view->instances, question_);
+                last_resort = state.describe_last_resort();
+                line.serving =
+                    sum.serving - std::min<std::size_t>(sum.serving, state.left_out.size());
+            }
         }
         line.why = "split by " + split->by + ": " + describe(*split);
         line.since_ms = split->since_ms;

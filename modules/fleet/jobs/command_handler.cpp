@@ -201,9 +201,12 @@ private:
         for (const auto& [key, instances] : task_.memo) {
             if (!key.starts_with(service_key)) continue;
             const auto name = key.substr(service_key.size());
-            const auto found = now.instances.find(name);
-            const auto serving = found == now.instances.end() ? 0 : found->second;
-            if (std::cmp_less(serving, net::parse_decimal(instances).value_or(0)))
+            const auto count = [&](const auto& counts) {
+                const auto found = counts.find(name);
+                return found == counts.end() ? 0 : found->second;
+            };
+            if (std::cmp_less(count(now.instances), net::parse_decimal(instances).value_or(0)) ||
+                count(now.listening) < count(before_.listening))
                 missing += (missing.empty() ? "" : ", ") + name;
         }
         return missing;

@@ -43,6 +43,7 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
                                 registrar.service_health(id) != Health::critical;
             if (!serves) continue;
             ++serving.instances[name];
+            if (registrar.services().at(id).seen_port.was_open) ++serving.listening[name];
             if (instance.record.warm_up_percent() && instance.since_ms > serving.warming_since_ms)
                 std::tie(serving.warming, serving.warming_since_ms) =
                     std::tie(name, instance.since_ms);

@@ -30,6 +30,9 @@ struct Serving {
     std::int64_t warming_since_ms = 0;  // when the newest instance that warms up began to serve
     std::string warming = {};           // its service
     std::chrono::milliseconds warm_up_max{0};  // the longest `warm_up` on this host
+    // Those of `instances` whose port the agent has seen open. Without a check, a program that
+    // registers at its start serves before it listens.
+    std::map<std::string, std::size_t> listening = {};
 
     bool operator==(const Serving&) const = default;
 };
