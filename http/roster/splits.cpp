@@ -97,38 +97,35 @@ void warn_of_groups(const SplitLook& look, json::array& warnings) {
                     find_group(*look.split, first).tag));
 }
 
-// A tag may come before its instances. But if it is mistyped, the split must not move the clients of
-// other instances. Returns the refusal; empty if there is none.
+// A tag may come before its instances. But it may also be mistyped, so the split must be harmless if
+// they never come. Returns the refusal; empty if there is none.
 std::string find_mistyped_tag(const Split& split, const SplitLook& former) {
+    using agent::catalog::Share;
     const auto& instances = former.instances();
-    const auto is_used = [&](const agent::catalog::Share& share) {
-        return std::ranges::any_of(instances,
-                                   [&](const auto& one) { return has_tag(one, share.tag); });
-    };
-    const auto names = [](const Split& one, const std::string& tag) {
-        return std::ranges::count(one.shares, tag, &agent::catalog::Share::tag) > 0;
-    };
-    const auto unknown = std::ranges::find_if(split.shares, [&](const auto& share) {
-        return !is_used(share) && !(former.split && names(*former.split, share.tag));
-    });
-    if (unknown == split.shares.end()) return {};
-    const auto refusal = "No instance has the tag " + unknown->tag + ", and the split would ";
+    if (former.split && former.split->shares == split.shares) return {};
+    const Share* unknown = nullptr;
+    for (const auto& share : split.shares) {
+        const auto has_it = [&](const auto& one) { return has_tag(one, share.tag); };
+        if (std::ranges::none_of(instances, has_it) &&
+            (unknown == nullptr || share.percent > unknown->percent))
+            unknown = &share;
+    }
+    if (unknown == nullptr) return {};
+    const auto refusal = "No instance has the tag " + unknown->tag + ". If it is spelled right, ";
     const auto& groups = former.state.groups;
     const auto has_instances = [](const auto& group) { return group.instances > 0; };
     for (const auto& group : groups) {
         const auto& tag = group.share.tag;
-        if (has_instances(group) && !tag.empty() && !names(split, tag) &&
+        if (has_instances(group) && !tag.empty() &&
+            std::ranges::count(split.shares, tag, &Share::tag) == 0 &&
             std::ranges::count_if(groups, has_instances) > 1)
-            return refusal + "forget the share of " + tag + ": correct the tag, or name both";
+            return fmt::format(
+                "{}also give {} a share: it has {} % now", refusal, tag, group.share.percent);
     }
-    const auto loses_all = [&](const auto& one) {
-        return split.rest() == 0 && find_group(split, one).tag.empty() && !one.has_zero_share();
-    };
-    const auto serves = [&](const auto& share) { return share.percent > 0 && is_used(share); };
-    const auto loser = std::ranges::find_if(instances, loses_all);
-    if (loser == instances.end() || std::ranges::none_of(split.shares, serves)) return {};
-    return refusal + "take all clients from " + std::string(loser->record.id()) +
-           ", whose tags it does not name: correct the tag, or leave it out";
+    const auto is_unnamed = [&](const auto& one) { return find_group(split, one).tag.empty(); };
+    if (unknown->percent <= split.rest() || std::ranges::none_of(instances, is_unnamed)) return {};
+    return refusal + "start such an instance first, because it would get more clients than the "
+                     "instances whose tags the split does not name";
 }
 
 // Returns the hosts whose agents know no splits, and the linked sites that have such hosts.

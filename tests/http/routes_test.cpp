@@ -204,7 +204,7 @@ struct Deed {
 
 // Writes that change nothing of others: the entries of a queue belong to all its users. The author of
 // a job's cancellation needs an agent with orders, and so the system test of jobs.
-// That of an expected number needs a server's agent, and so expect_test.py.
+// That of an expected number or a split needs a server's agent, and so expect_test.py or split_test.py.
 // The permit for a restart changes no instance, and names its holder itself.
 constexpr std::string_view harmless[] = {"/v1/roster/answers/",
                                          "/v1/roster/expected/",
@@ -212,6 +212,7 @@ constexpr std::string_view harmless[] = {"/v1/roster/answers/",
                                          "/v1/roster/progress/",
                                          "/v1/roster/shares/",
                                          "/v1/roster/site-confirmation",
+                                         "/v1/roster/splits/",
                                          "/v1/roster/ids/",
                                          "/v1/roster/questions",
                                          "/v1/roster/queue/",

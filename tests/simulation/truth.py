@@ -268,7 +268,7 @@ def may_serve_with_zero_share(instance: Instance) -> bool:
 
 
 def list_reserves(instance: Instance, client: Host) -> list[Instance]:
-    """Returns its peers with 0 % that the client's host must know to live, although they serve nobody."""
+    """Returns its peers with 0 % that the client's host must know to live, although they have no clients."""
     if instance.service not in client.site.split_followed or instance.host.site is not client.site:
         return []
     return [each for each in list_peers(instance) if may_have_zero_share(each) and is_expected(each, client) and is_at_rest([each], client)]

@@ -203,7 +203,7 @@ class Jobs(BareHosts):
 
         wait_until("the job waits for it", lambda: "late" in self.job(number)["Turns"][0]["Why"] and is_healthy())
         time.sleep(3)  # An instance must serve for two seconds.
-        self.assertEqual(self.states(self.job(number)), ["running"])
+        self.assertEqual(self.states(self.job(number)), ["recovering"])
         listen(600)
         self.assertEqual(self.states(self.ended(number)), ["done"])
 

@@ -208,13 +208,16 @@ class Answers(Case):
 
     def test_a_mistyped_tag_moves_no_clients(self):
         self.register(1, "blue")
-        self.register(2, "green")
         self.roster("split", "web", "green=5", "bleu=95", code=1)
+        self.register(2, "green")
+        for words in (["green=5", "bleu=90"], ["green=0", "bleu=100"]):
+            self.roster("split", "web", *words, code=1)
         self.split("green=5", "others=95")
         self.roster("split", "web", "gren=0", code=1)
         self.assertEqual(self.agent.get("/v1/roster/splits/web").json()["Shares"], [{"Tag": "green", "Percent": 5}])
 
         self.split("green=0", "next=5")
+        self.roster("split", "web", "next=10", code=1)
 
         self.await_srv({1: 65535})
         self.assertIn("split", self.roster("services", "web", "--at", "0s").stderr)

@@ -8,7 +8,8 @@
 //          its share to the others, and a group with 0 % serves only if no other does. Without a
 //          split and a warm-up, the weights are the registered ones.
 
-#include "agent/discovery/verdict/selection.hpp"
+#include "agent/discovery/verdict/choice.hpp"
+#include "agent/discovery/verdict/question.hpp"
 
 #include <cstdint>
 #include <vector>

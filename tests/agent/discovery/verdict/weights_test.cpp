@@ -1,6 +1,7 @@
 #include "agent/discovery/verdict/weights.hpp"
 
 #include "agent/discovery/catalog/split.hpp"
+#include "agent/discovery/verdict/selection.hpp"
 #include "tests/support/publications.hpp"
 
 #include <gtest/gtest.h>
