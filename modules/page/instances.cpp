@@ -112,9 +112,10 @@ void add_details(const Api& api,
 
 using WeighedChoices = std::map<const catalog::InstanceView*, verdict::Choice>;
 
-// Returns none unless the service has a split or a warm-up.
-WeighedChoices find_weighed(const Api& api, const Views& services) {
+// Returns none unless the list is of a whole service that has a split or a warm-up.
+WeighedChoices find_weighed(const Api& api, const Scope& scope, const Views& services) {
     WeighedChoices weighed;
+    if (scope.service.empty() || !scope.host.empty()) return weighed;
     for (const auto& service : services) {
         if (std::ranges::none_of(service->instances, &catalog::InstanceView::is_steered)) continue;
         for (const auto& choice : verdict::select(*service, api.options.dns_question))
@@ -123,7 +124,12 @@ WeighedChoices find_weighed(const Api& api, const Views& services) {
     return weighed;
 }
 
-void add_share(const verdict::Choice& choice, json::object& row) {
+void add_share(const WeighedChoices& weighed,
+               const catalog::InstanceView* instance,
+               json::object& row) {
+    const auto found = weighed.find(instance);
+    if (found == weighed.end()) return;
+    const auto& choice = found->second;
     row["Share"] = choice.share.value_or(0);
     if (choice.rule == verdict::Rule::zero_share || choice.is_last_resort)
         row["Why"] = short_text(verdict::explain(choice));
@@ -198,11 +204,10 @@ coord::Task<Response> get_instances(Api& api, const Request& request) {
             rows.add(static_cast<std::size_t>(state), &instance);
     };
     co_await walk(services, *who, add);
-    const auto weighed = is_of_service ? find_weighed(api, services) : WeighedChoices();
+    const auto weighed = find_weighed(api, scope, services);
     auto out = rows.encode([&](const catalog::InstanceView* instance) {
         auto row = encode_row(*instance);
-        if (const auto found = weighed.find(instance); found != weighed.end())
-            add_share(found->second, row);
+        add_share(weighed, instance, row);
         if (!scope.id.empty()) add_details(api, *services.front(), *instance, row);
         return row;
     });

@@ -264,7 +264,7 @@ class Table(Hosts):
     def test_a_drain_waits_for_an_instance_that_the_floor_keeps(self):
         self.ports = {"floor": self.port(self.register(self.far, "floor", "it", IT, Meta=META["floor"]))}
         self.far.put("/v1/agent/check/fail/service:floor-it")
-        wait_until("it is critical", self.near.get("/v1/health/state/critical").json)
+        wait_until("it is critical", lambda: self.near.get("/v1/health/state/critical").json())
         drain = [BINARY, "drain", "floor-it", "--force", "--http-addr", f"127.0.0.1:{self.near.http_port}"]
         pause(self.far.process)
 

@@ -130,26 +130,26 @@ int complain_of_late_split(const Console& console,
     return complain(console, "split", {exit_late, why});
 }
 
+int complain_of_unconfirmed(const Console& console, const ApiFailure& failure, bool waits) {
+    constexpr int forbidden = 403;  // The question needs more rights than the change.
+    const auto why = "the change is stored, but not confirmed: " + failure.message;
+    if (waits && failure.status != forbidden) return complain(console, "split", {exit_late, why});
+    return complain(console, "split", {exit_ok, "warning: " + why});
+}
+
 int await_split(const Console& console, const SplitOptions& options, const catalog::Split& wanted) {
     using Clock = std::chrono::steady_clock;
     const auto begin = Clock::now();
     const auto wait = net::parse_duration(options.waiting.wait);
+    const bool waits = !wait || wait->count() > 0;
     auto give_up = begin + wait.value_or(drain_wait_default);
     const ApiClient api(options.waiting.http_addr);
     std::optional<SiteWait> sites;
     std::set<std::string> warned;
     for (;;) {
         auto read = read_object(api.get(options.path() + "?waits"), read_split_progress);
-        const bool waits = !wait || wait->count() > 0;
-        if (const auto* failure = std::get_if<ApiFailure>(&read)) {
-            constexpr int forbidden = 403;  // The question needs more rights than the change.
-            const bool is_late = waits && failure->status != forbidden;
-            return complain(console,
-                            "split",
-                            {is_late ? exit_late : exit_ok,
-                             std::string(is_late ? "" : "warning: ") +
-                                 "the change is stored, but not confirmed: " + failure->message});
-        }
+        if (const auto* failure = std::get_if<ApiFailure>(&read))
+            return complain_of_unconfirmed(console, *failure, waits);
         auto& last = std::get<SplitProgress>(read);
         auto& target = last.target;
         if (!target.is_core_away && !last.split.divides_like(wanted))

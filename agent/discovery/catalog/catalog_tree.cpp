@@ -616,8 +616,7 @@ CatalogTree::rebuild(const std::string& name, Service& service, Guard::TimePoint
     const auto* const split = find_split(splits_.get(), name);
     const bool has_new_split = std::exchange(service.has_new_split, false);
     if (split != nullptr || has_new_split)
-        living = put_into_groups(
-            split, std::move(living), has_new_split ? instances_of(nullptr) : before);
+        living = put_into_groups(split, living, has_new_split ? instances_of(nullptr) : before);
     auto held = guard_.apply(name, living, before, keep_lost(service, std::move(gone)), now);
     if (!held.empty()) living = put_into_groups(split, living.changed({}, std::move(held)), living);
     living = floor_.apply(name, std::move(living), before, now);

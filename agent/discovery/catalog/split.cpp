@@ -124,7 +124,7 @@ SplitGroup find_group(const Split& split, const InstanceView& instance) {
     return {least->tag, least->percent, split.draws_address, split.version};
 }
 
-Instances put_into_groups(const Split* split, Instances now, const Instances& grouped) {
+Instances put_into_groups(const Split* split, const Instances& now, const Instances& grouped) {
     std::vector<const InstanceView*> goes;
     std::vector<InstanceView> comes;
     for (const auto& [was, instance] : now.changes_since(grouped)) {

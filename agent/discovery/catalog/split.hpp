@@ -80,6 +80,6 @@ std::int64_t split_version(const Instances& instances);
 SplitGroup find_group(const Split& split, const InstanceView& instance);
 // Returns `now` with every instance in its group; in none if `split` is null. It looks only at the
 // instances that differ from `grouped`, which must be in the groups of the same split.
-Instances put_into_groups(const Split* split, Instances now, const Instances& grouped);
+Instances put_into_groups(const Split* split, const Instances& now, const Instances& grouped);
 
 }  // namespace agent::catalog

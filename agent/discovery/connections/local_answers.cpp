@@ -121,6 +121,7 @@ LocalAnswers::add_own(const std::string& name, const View& service, Own& own) co
     };
     const bool may_enter =
         !state_.connected && (service || rules_.follows_all) && !has_stand_ins(service.get());
+    const bool is_split = catalog::split_version(instances_of(service.get())) != 0;
     InstanceEdit edit;
     for (auto at = own.begin(); at != own.end();) {
         const auto& [id, now] = *at;
@@ -133,9 +134,10 @@ LocalAnswers::add_own(const std::string& name, const View& service, Own& own) co
                                  : shown && seen_by_clients(*shown) == seen_by_clients(*listed);
         at = is_same ? own.erase(at) : std::next(at);
         if (is_same || (enters && (!may_enter || now->has_priority()))) continue;
-        // Only the catalog knows in which group of a split a new instance would be.
-        if (listed == nullptr && catalog::split_version(instances_of(service.get())) != 0) continue;
-        if (listed != nullptr) edit.goes.push_back(listed);
+        if (listed != nullptr)
+            edit.goes.push_back(listed);
+        else if (is_split)
+            continue;  // Only the catalog knows in which group a new instance would be.
         if (shown) edit.comes.push_back(*shown);
     }
     return std::move(edit).apply(name, service);

@@ -4,13 +4,24 @@
 
 #include <algorithm>
 #include <set>
-#include <tuple>
 
 namespace agent::jobs {
 namespace {
 
 bool is_broken_everywhere(const catalog::Instances& all) {
     return !all.empty() && std::ranges::all_of(all, &catalog::InstanceView::is_failing);
+}
+
+void add_serving(const std::string& name,
+                 const catalog::InstanceView& instance,
+                 const registry::LocalService& local,
+                 Serving& to) {
+    ++to.instances[name];
+    if (local.seen_port.was_open) ++to.listening[name];
+    to.since_ms = std::max(to.since_ms, instance.since_ms);
+    if (!instance.record.warm_up_percent() || instance.since_ms <= to.warming_since_ms) return;
+    to.warming = name;
+    to.warming_since_ms = instance.since_ms;
 }
 
 }  // namespace
@@ -41,13 +52,7 @@ Serving OwnServices::operator()(std::optional<std::chrono::steady_clock::time_po
             const bool serves = instance.counts_as_capacity() &&
                                 registrar.services().contains(id) && !unconfirmed.contains(id) &&
                                 registrar.service_health(id) != Health::critical;
-            if (!serves) continue;
-            ++serving.instances[name];
-            if (registrar.services().at(id).seen_port.was_open) ++serving.listening[name];
-            if (instance.record.warm_up_percent() && instance.since_ms > serving.warming_since_ms)
-                std::tie(serving.warming, serving.warming_since_ms) =
-                    std::tie(name, instance.since_ms);
-            serving.since_ms = std::max(serving.since_ms, instance.since_ms);
+            if (serves) add_serving(name, instance, registrar.services().at(id), serving);
         }
     }
     return serving;
