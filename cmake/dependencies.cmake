@@ -26,6 +26,10 @@ find_path(MUSTACHE_INCLUDE kainjow/mustache.hpp)
 if(NOT MUSTACHE_INCLUDE)
   message(FATAL_ERROR "kainjow/mustache is missing: ${hint} libkainjow-mustache-dev")
 endif()
+find_path(PROTOZERO_INCLUDE protozero/pbf_reader.hpp)
+if(NOT PROTOZERO_INCLUDE)
+  message(FATAL_ERROR "protozero is missing: ${hint} libprotozero-dev")
+endif()
 
 # need(TARGET MODULE PACKAGE): finds a library with pkg-config, as PkgConfig::TARGET.
 function(need target module package)

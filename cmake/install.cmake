@@ -10,13 +10,14 @@ install(DIRECTORY DESTINATION /etc/roster/roster.d)
 install(DIRECTORY DESTINATION /etc/roster/services.d)
 install(FILES packaging/roster.sysusers DESTINATION lib/sysusers.d RENAME roster.conf)
 install(FILES README.md CHANGELOG.md SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES packaging/xds.json DESTINATION ${CMAKE_INSTALL_DATADIR}/roster)
 install(DIRECTORY packaging/templates DESTINATION ${CMAKE_INSTALL_DATADIR}/roster)
 install(DIRECTORY docs examples packaging/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}
   REGEX "/examples/(recipes/[^/]+|three_agents|[^/]+[.]py)$"
   PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 # The manual links to these.
 install(DIRECTORY packaging/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/packaging)
-foreach(folder agent coord dns http modules modules/consul_move modules/containers modules/fleet modules/kubernetes modules/page packaging/nss tests tests/bench tests/released tests/simulation)
+foreach(folder agent coord dns http modules modules/consul_move modules/containers modules/fleet modules/kubernetes modules/page modules/xds packaging/nss tests tests/bench tests/released tests/simulation)
   install(FILES ${folder}/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
 endforeach()
 

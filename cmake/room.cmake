@@ -44,7 +44,7 @@ target_compile_definitions(house_flags INTERFACE
   _GLIBCXX_ASSERTIONS BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED
   BOOST_BEAST_SEPARATE_COMPILATION SPDLOG_FMT_EXTERNAL)
 target_include_directories(house_flags INTERFACE ${PROJECT_SOURCE_DIR})
-target_include_directories(house_flags SYSTEM INTERFACE ${CLI11_INCLUDE} ${MUSTACHE_INCLUDE})
+target_include_directories(house_flags SYSTEM INTERFACE ${CLI11_INCLUDE} ${MUSTACHE_INCLUDE} ${PROTOZERO_INCLUDE})
 target_link_libraries(house_flags INTERFACE Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 if(ROSTER_PORTABLE)  # Use spdlog, fmt and toml++ as header-only libraries.
   target_compile_definitions(house_flags INTERFACE FMT_HEADER_ONLY)

@@ -1,6 +1,5 @@
 #include "http/server.hpp"
 
-#include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "coord/base/fault.hpp"
@@ -19,6 +18,7 @@
 #include "http/server/gzip.hpp"
 #include "http/server/kv_view.hpp"
 #include "http/server/list_cache.hpp"
+#include "http/server/listener.hpp"
 #include "http/server/proxy.hpp"
 #include "http/server/router.hpp"
 #include "http/server/tls_sessions.hpp"
@@ -29,8 +29,6 @@
 #include <boost/asio/local/stream_protocol.hpp>
 
 #include <stdexcept>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <thread>
 #include <unistd.h>
 #include <unordered_map>
@@ -40,26 +38,9 @@ namespace http {
 namespace {
 
 namespace asio = boost::asio;
-using Protocol = asio::generic::stream_protocol;
-using Acceptor = asio::basic_socket_acceptor<Protocol>;
 using boost::system::error_code;
 
-constexpr std::string_view unix_prefix = "unix:";
 constexpr std::size_t unix_reserve = 100;  // connections
-
-[[noreturn]] void cannot_listen(const std::string& where, std::string why) {
-    if (!why.empty() && why.front() >= 'A' && why.front() <= 'Z' &&
-        !(why.size() > 1 && why[1] >= 'A' && why[1] <= 'Z')) {
-        why.front() = static_cast<char>(why.front() - 'A' + 'a');
-    }
-    throw std::runtime_error("cannot listen on " + where + " (http): " + why);
-}
-
-std::string path_of(std::string_view listen) {
-    listen.remove_prefix(unix_prefix.size());
-    while (listen.starts_with("//")) listen.remove_prefix(1);
-    return std::string(listen);
-}
 
 // It is the cause of failed writes and of old answers, but not of errors in the request.
 void explain_revocation(Response& response, const std::string& revocation) {
@@ -67,76 +48,6 @@ void explain_revocation(Response& response, const std::string& revocation) {
     if (response.status / 100 == 4) return;
     std::erase_if(response.header, [](const auto& field) { return field.first == name; });
     response.header.emplace_back(name, revocation);
-}
-
-// If an agent was killed, its socket still exists but refuses connections.
-void remove_stale_socket(asio::io_context& io, const std::string& where, const std::string& path) {
-    struct ::stat status {};
-    if (::lstat(path.c_str(), &status) != 0) return;
-    if (!S_ISSOCK(status.st_mode))
-        cannot_listen(where,
-                      "the file exists and is not a socket; remove it or change http.listen");
-    asio::local::stream_protocol::socket probe(io);
-    error_code refused;
-    probe.connect(asio::local::stream_protocol::endpoint(path), refused);
-    if (!refused) cannot_listen(where, "address already in use");
-    ::unlink(path.c_str());
-}
-
-struct Listener {
-    std::string where;
-    Acceptor acceptor;
-    std::string unix_path;  // empty: TCP
-    std::uint16_t port = 0;
-    bool has_tls = false;
-};
-
-Protocol::endpoint endpoint_of(asio::io_context& io, const std::string& where, Listener& listener) {
-    if (where.starts_with(unix_prefix)) {
-        listener.unix_path = path_of(where);
-        if (listener.unix_path.size() >= sizeof(::sockaddr_un::sun_path)) {
-            cannot_listen(where, "the path is too long");
-        }
-        remove_stale_socket(io, where, listener.unix_path);
-        return asio::local::stream_protocol::endpoint(listener.unix_path);
-    }
-    const auto host_port = agent::net::parse_host_port(where);
-    error_code wrong;
-    const auto address = asio::ip::make_address(host_port ? host_port->host : where, wrong);
-    if (!host_port || wrong) cannot_listen(where, "not an address and port");
-    return asio::ip::tcp::endpoint(address, host_port->port);
-}
-
-asio::ip::tcp::endpoint to_tcp(const Protocol::endpoint& generic) {
-    asio::ip::tcp::endpoint tcp;
-    std::memcpy(tcp.data(), generic.data(), generic.size());
-    return tcp;
-}
-
-Listener
-listen_on(asio::io_context& io, const std::string& where, agent::net::KeptSockets* const sockets) {
-    Listener listener{where, Acceptor(io), {}, 0};
-    const auto endpoint = endpoint_of(io, where, listener);
-    const bool is_tcp = listener.unix_path.empty();
-    error_code failed;
-    auto& acceptor = listener.acceptor;
-    const auto tcp = is_tcp ? to_tcp(endpoint) : asio::ip::tcp::endpoint();
-    const int inherited =
-        is_tcp && sockets ? sockets->take(SOCK_STREAM, tcp.address(), tcp.port()) : -1;
-    if (inherited >= 0) {
-        acceptor.assign(endpoint.protocol(), inherited, failed);
-    } else {
-        acceptor.open(endpoint.protocol(), failed);
-        if (!failed && is_tcp) acceptor.set_option(asio::socket_base::reuse_address(true), failed);
-        if (!failed) acceptor.bind(endpoint, failed);
-        if (!failed) acceptor.listen(asio::socket_base::max_listen_connections, failed);
-    }
-    if (failed) cannot_listen(where, failed.message());
-    if (is_tcp) {
-        listener.port = to_tcp(acceptor.local_endpoint()).port();
-        if (sockets) sockets->keep(acceptor.native_handle());
-    }
-    return listener;
 }
 
 // This agent's names: its node, its host, and the names of the node and of the API in DNS.
@@ -212,6 +123,7 @@ struct Server::Parts {
     Parts(const Parts&) = delete;
     Parts& operator=(const Parts&) = delete;
 
+    void open(std::string protocol, std::string where, ModuleServer* module = nullptr);
     coord::Task<void> accept(Listener& listener);
     void sweep();
     [[nodiscard]] bool has_room(std::size_t reserve, const agent::host::Caller& caller) const;
@@ -221,7 +133,7 @@ struct Server::Parts {
     coord::Task<void>
     serve(std::shared_ptr<Connection> client, std::string account, TlsThreads::Finish relay);
     void refuse(Connection::Socket socket);
-    void end_event_streams();  // after a change of the rights
+    void follow_rights();
     void close_all();
     [[nodiscard]] std::vector<coord::Metric> metrics() const;
     void overview_changed() {
@@ -262,6 +174,7 @@ struct Server::Parts {
     coord::Fault not_accepting{"http.server", "accept_failing", coord::Severity::problem};
     std::unordered_set<std::shared_ptr<Connection>> connections;
     std::unordered_map<std::string, std::size_t> per_account;  // open connections
+    std::vector<std::unique_ptr<ModuleServer>> modules;
     std::vector<Listener> listeners;
     std::optional<coord::Loop> sweeping{
         std::in_place, *io, "http sweep", coord::LoopTimes(), [this] { sweep(); }};
@@ -277,6 +190,7 @@ Server::Parts::~Parts() {
         if (!listener.unix_path.empty()) ::unlink(listener.unix_path.c_str());
     }
     listeners.clear();
+    modules.clear();
     connections.clear();
     sweeping.reset();
     tls.reset();
@@ -285,6 +199,15 @@ Server::Parts::~Parts() {
     router.stop();
     api.sync_test->lack.reset();  // It has a timer of `io`.
     io.reset();
+}
+
+void Server::Parts::open(std::string protocol, std::string where, ModuleServer* module) {
+    Listener listener{.protocol = std::move(protocol),
+                      .where = std::move(where),
+                      .acceptor = decltype(Listener::acceptor)(*io),
+                      .module = module};
+    listen(listener, options.sockets);
+    listeners.push_back(std::move(listener));
 }
 
 coord::Task<void> Server::Parts::accept(Listener& listener) {
@@ -300,6 +223,12 @@ coord::Task<void> Server::Parts::accept(Listener& listener) {
             continue;
         }
         auto caller = gate.meet(socket.native_handle());
+        error_code ignored;
+        if (listener.unix_path.empty()) socket.set_option(asio::ip::tcp::no_delay(true), ignored);
+        if (listener.module != nullptr) {
+            listener.module->serve(std::move(socket), std::move(caller));
+            continue;
+        }
         const auto reserve = listener.unix_path.empty() ? 0 : unix_reserve;
         if (!has_room(reserve, caller->caller)) {
             if (listener.has_tls)
@@ -307,10 +236,6 @@ coord::Task<void> Server::Parts::accept(Listener& listener) {
             else
                 refuse(std::move(socket));
             continue;
-        }
-        error_code ignored;
-        if (listener.unix_path.empty()) {
-            socket.set_option(asio::ip::tcp::no_delay(true), ignored);
         }
         if (listener.has_tls)
             begin(tls->begin(std::move(socket)), std::move(caller));
@@ -411,7 +336,9 @@ void Server::Parts::sweep() {
     sweeping->wake_after(std::clamp(shortest / 4, milliseconds(10), milliseconds(500)));
 }
 
-void Server::Parts::end_event_streams() {
+// Event streams end, so that their callers are judged again.
+void Server::Parts::follow_rights() {
+    for (const auto& module : modules) module->on_rights_changed();
     events.forget_overviews();
     queries.touch({std::string(stream_key)}, catalog.index());
 }
@@ -446,18 +373,31 @@ Server::Server(ServerOptions options, AgentParts behind)
     };
     if (parts.behind.stores.following != nullptr)
         parts.proxy = std::make_unique<Proxy>(*parts.io, parts.api);
-    for (const auto& where : parts.options.config.listen) {
-        parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
-    }
+    for (const auto& where : parts.options.config.listen) parts.open("http", where);
     const auto& config = parts.options.config;
     if (!config.tls_listen.empty()) parts.tls.emplace(*parts.io, config);
     for (const auto& where : config.tls_listen) {
-        parts.listeners.push_back(listen_on(*parts.io, where, parts.options.sockets));
+        parts.open("http", where);
         parts.listeners.back().has_tls = true;
     }
 }
 
 Server::~Server() { stop(); }
+
+std::vector<std::string> Server::add(const ModuleListeners& listeners) {
+    auto& parts = *parts_;
+    assert(!parts.thread.joinable());
+    auto* const module = parts.modules.emplace_back(listeners.make_server(parts.api)).get();
+    std::vector<std::string> failures;
+    for (const auto& where : listeners.listen) {
+        try {
+            parts.open(listeners.protocol, where, module);
+        } catch (const std::runtime_error& failed) {
+            failures.emplace_back(failed.what());
+        }
+    }
+    return failures;
+}
 
 void Server::start() {
     auto& parts = *parts_;
@@ -465,9 +405,10 @@ void Server::start() {
     for (auto& listener : parts.listeners) {
         coord::spawn(*parts.io, "http accept", [&] { return parts.accept(listener); });
         coord::logger("http.server")
-            .info("listening address={} port={}{}",
+            .info("listening address={} port={}{}{}",
                   listener.where,
                   listener.port,
+                  listener.module != nullptr ? " protocol=" + listener.protocol : "",
                   listener.has_tls ? " tls=true" : "");
     }
     parts.sweeping->start_asleep();
@@ -504,6 +445,7 @@ void Server::publish(const std::shared_ptr<const agent::catalog::Publication>& p
             parts.cross_origin.replace(cross_origin_rules(parts.options, parts.catalog.sites()));
         }
         parts.queries.touch({std::string(stream_key)}, parts.catalog.index());
+        for (const auto& module : parts.modules) module->on_catalog_changed(touched);
     });
 }
 
@@ -555,14 +497,14 @@ void Server::publish(const std::shared_ptr<const agent::journal::News>& news) {
 void Server::publish(const std::shared_ptr<const agent::rights::Permissions>& permissions) {
     parts_->door.post([&parts = *parts_, permissions] {
         parts.gate.replace(permissions);
-        parts.end_event_streams();
+        parts.follow_rights();
     });
 }
 
 void Server::publish(const std::shared_ptr<const agent::rights::AclTable>& tokens) {
     parts_->door.post([&parts = *parts_, tokens] {
         parts.gate.replace(tokens);
-        parts.end_event_streams();
+        parts.follow_rights();
     });
 }
 

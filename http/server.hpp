@@ -13,6 +13,7 @@
 #include "agent/cluster/keys/kv.hpp"
 #include "coord/base/established_tls.hpp"
 #include "http/agent_parts.hpp"
+#include "http/server/module_server.hpp"
 #include "http/server/options.hpp"
 
 #include <cstdint>
@@ -52,6 +53,8 @@ public:
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;
 
+    // Call it before start(). Returns a line for each address on which it cannot listen.
+    std::vector<std::string> add(const ModuleListeners& listeners);
     void start();  // starts the thread
     void stop();   // stops answering and joins the thread
     // Serves a host of the cluster that the core's TLS port has accepted. Call it on the agent thread.

@@ -32,6 +32,10 @@ if(kubernetes IN_LIST built)
   target_link_libraries(modules PUBLIC PkgConfig::yaml)
 endif()
 
+if(xds IN_LIST built)
+  target_link_libraries(modules PUBLIC PkgConfig::nghttp2)
+endif()
+
 if(page IN_LIST built)
   # A change to the web page compiles only this small source again. It is a library of its own: with a generated source,
   # `modules` would wait for all libraries that it uses.

@@ -6,6 +6,7 @@
 #include "modules/fleet/module.hpp"
 #include "modules/kubernetes/module.hpp"
 #include "modules/page/module.hpp"
+#include "modules/xds/module.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -72,6 +73,11 @@ extension::Program attach_all() {
     else
         refuse(program,
                {.module = "page", .keys = {"http.page"}, .paths = {"/ui/", "/v1/roster/page/"}});
+
+    if constexpr (has("xds"))
+        xds::attach(program);
+    else
+        refuse(program, {.module = "xds", .keys = {"xds"}});
 
     if constexpr (has("fleet"))
         fleet::attach(program);

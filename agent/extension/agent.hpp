@@ -15,6 +15,7 @@
 #include "agent/discovery/following/server_requests.hpp"
 #include "agent/discovery/gate/gate.hpp"
 #include "agent/discovery/registry/registrar.hpp"
+#include "agent/discovery/sinks/sink_reports.hpp"
 #include "agent/discovery/sources/declared_services.hpp"
 #include "agent/extension/master.hpp"
 #include "agent/extension/parts.hpp"
@@ -24,6 +25,7 @@
 #include "coord/base/executor.hpp"
 #include "coord/client/client.hpp"
 #include "coord/recipe/ensemble_clock.hpp"
+#include "http/server/module_server.hpp"
 
 #include <cstdint>
 #include <filesystem>
@@ -77,6 +79,9 @@ struct Agent {
     sources::DeclaredServices& declared;
     gate::Gate& gate;
     journal::Notes& notes;
+    sinks::SinkReports& sink_reports;
+    // Serves another protocol on the http thread. Returns a line for each address that it cannot use.
+    std::function<std::vector<std::string>(const http::ModuleListeners&)> listen;
 
     // This host's observations. An empty id stands for the host.
     const diagnosis::IllList& ill;

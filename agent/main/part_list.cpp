@@ -202,6 +202,8 @@ extension::Agent for_modules(const Groups& groups) {
             .declared = groups.own.declared,
             .gate = groups.duties.gate,
             .notes = groups.duties.notes,
+            .sink_reports = groups.outputs.sink_reports,
+            .listen = std::bind_front(&Faces::open, &self.process.faces),
             .ill = groups.observation.ill(),
             .examine = std::bind_front(&Observation::examine, &groups.observation),
             .has_full_disk = [&] { return groups.observation.has_full_disk(); }};

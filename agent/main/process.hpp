@@ -12,6 +12,7 @@
 #include "coord/base/established_tls.hpp"
 #include "dns/server.hpp"
 #include "http/agent_parts.hpp"
+#include "http/server/module_server.hpp"
 #include "http/server/options.hpp"
 
 #include <filesystem>
@@ -39,6 +40,8 @@ public:
     virtual void restore_http(const Shown& restored,
                               const std::shared_ptr<const rights::AclTable>& tokens) = 0;
     virtual void add_to(extension::Parts& parts, extension::Parts::Catalog catalog) = 0;
+    // Returns a line for each address on which it cannot listen.
+    virtual std::vector<std::string> open(const http::ModuleListeners& listeners) = 0;
 
     virtual void show(const Shown& publication) = 0;  // if the catalog is withheld
     virtual void show(const std::shared_ptr<const overview::OwnState>& own) = 0;

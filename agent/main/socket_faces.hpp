@@ -34,6 +34,9 @@ public:
     void restore_http(const Shown& restored,
                       const std::shared_ptr<const rights::AclTable>& tokens) override;
     void add_to(extension::Parts& parts, extension::Parts::Catalog catalog) override;
+    std::vector<std::string> open(const http::ModuleListeners& listeners) override {
+        return http_->add(listeners);
+    }
     void stop_dns();
 
     void show(const Shown& publication) override;

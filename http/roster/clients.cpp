@@ -54,16 +54,26 @@ json::array encode_last_lookups(const std::vector<HostFacts>& all) {
     return rows;
 }
 
-json::array encode_following_sinks(const agent::sinks::HostReports& reports,
-                                   const Request& request) {
+// Adds "Sinks" and "Subscribers".
+void add_following_sinks(const agent::sinks::HostReports& reports,
+                         const Request& request,
+                         json::object& out) {
     json::array rows;
+    json::array subscribers;
     for (const auto& [host, sinks] : reports) {
         if (request.principal->is_hidden(agent::rights::Resource::node, host)) continue;
-        for (const auto& [name, sink] : sinks)
-            if (agent::sinks::follows(sink.services, request.parameter))
+        for (const auto& [name, sink] : sinks) {
+            if (!agent::sinks::follows(sink.services, request.parameter)) continue;
+            if (sink.client.empty())
                 rows.push_back({{"Node", text(host)}, {"Sink", text(name)}});
+            else
+                subscribers.push_back({{"Node", text(host)},
+                                       {"Client", text(sink.client)},
+                                       {"Lapse", text(sink.lapse)}});
+        }
     }
-    return rows;
+    out["Sinks"] = std::move(rows);
+    out["Subscribers"] = std::move(subscribers);
 }
 
 // A pattern would also match a mistyped name.
@@ -131,12 +141,11 @@ coord::Task<Response> get_clients(SinkApi& api, const Request& request) {
     if (has_instances && !has_addresses)
         add_reason(why, "no instance has an IP address and a port");
     auto units = has_addresses ? encode_connected_units(facts, why) : json::array();
-    const json::object out{
-        {"Clients", std::move(units)},
-        {"Sinks", reports ? encode_following_sinks(*reports, request) : json::array()},
-        {"Lookups", std::move(lookups)},
-        {"Unseen", text(describe_unseen_clients(facts))},
-        {"Why", text(why)}};
+    json::object out{{"Clients", std::move(units)},
+                     {"Lookups", std::move(lookups)},
+                     {"Unseen", text(describe_unseen_clients(facts))},
+                     {"Why", text(why)}};
+    add_following_sinks(std::move(reports).value_or(agent::sinks::HostReports()), request, out);
     co_return reply(request, out);
 }
 

@@ -308,7 +308,7 @@ bool waits_for_sinks(const Api& api, const agent::catalog::InstanceView& instanc
 }
 
 // The sinks, on any host, that have not released the target yet, in words.
-coord::Task<json::array> find_holding_sinks(SinkApi& api, const DrainTarget& target) {
+coord::Task<agent::sinks::Holders> find_holding_sinks(SinkApi& api, const DrainTarget& target) {
     agent::sinks::DrainedInstances drained;
     for (const auto& [name, service] : api.catalog.services()) {
         for (const auto& instance : service.view->instances) {
@@ -317,15 +317,12 @@ coord::Task<json::array> find_holding_sinks(SinkApi& api, const DrainTarget& tar
                 drained.emplace(name, agent::instance_name(record.id(), record.node()));
         }
     }
-    json::array holders;
-    if (drained.empty()) co_return holders;
+    if (drained.empty()) co_return agent::sinks::Holders();
     const auto reports = co_await read_sink_reports(api);
-    if (!reports) {
-        holders.emplace_back("unknown sinks: the coordination core did not list them");
-    } else {
-        for (const auto& one : find_holders(*reports, drained)) holders.emplace_back(text(one));
-    }
-    co_return holders;
+    if (reports) co_return find_holders(*reports, drained);
+    agent::sinks::Holders unknown{.has_balancer = true};
+    unknown.awaited.emplace_back("unknown sinks: the coordination core did not list them");
+    co_return unknown;
 }
 
 }  // namespace
@@ -404,8 +401,10 @@ coord::Task<Response> get_drain(SinkApi& api, const Request& request) {
     };
     const auto is_unwritten = co_await api.agent.run<bool>(std::move(work), agent_patience);
     auto waits = find_waits(api, target, is_unwritten.value_or(true));
-    if (waits.reasons.empty()) waits.reasons = co_await find_holding_sinks(api, target);
-    out["Waits"] = std::move(waits.reasons);
+    if (waits.reasons.empty())
+        add_holders(co_await find_holding_sinks(api, target), out);
+    else
+        out["Waits"] = std::move(waits.reasons);
     if (waits.is_unpublished) out["Unpublished"] = true;
     if (!api.catalog.connected()) out["CoreAway"] = true;
     if (auto stale = find_stale_hooks(api, *request.principal); !stale.empty())

@@ -65,20 +65,13 @@ json::object encode_endpoint(const agent::sinks::DesiredInstance& instance) {
 // If all instances drain, Envoy would send them all traffic (its panic mode). So it gets an empty
 // list then; requests in progress still finish.
 json::array encode_localities(const agent::sinks::DesiredService& service) {
-    const auto& instances = service.instances;
-    const bool all_drain = std::all_of(
-        instances.begin(), instances.end(), [](const auto& instance) { return instance.draining; });
-    if (all_drain) return {};
-    const bool all_stand_by = std::all_of(
-        instances.begin(), instances.end(), [](const auto& instance) { return instance.backup; });
     struct Locality {
         json::array endpoints;
         std::uint64_t weight = 0;
     };
     std::map<std::pair<int, std::string>, Locality> localities;
-    for (const auto& instance : instances) {
-        const int priority = instance.backup && !all_stand_by ? 1 : 0;
-        auto& locality = localities[{priority, instance.zone}];
+    for (const auto& instance : list_endpoints(service)) {
+        auto& locality = localities[{instance.backup ? 1 : 0, instance.zone}];
         locality.endpoints.emplace_back(encode_endpoint(instance));
         locality.weight += service.is_steered && !instance.draining ? instance.weight : 1U;
     }

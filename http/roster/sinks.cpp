@@ -93,6 +93,12 @@ coord::Task<Response> get_sink_rendering(SinkApi& api, const Request& request) {
     co_return co_await on_agent(api, std::move(work));
 }
 
+void add_holders(const agent::sinks::Holders& holders, json::object& reply) {
+    reply["Waits"] = encode_texts(holders.awaited);
+    if (!holders.awaited.empty() && !holders.has_balancer) reply["OnlyClients"] = true;
+    if (!holders.lapsed.empty()) reply["LapsedClients"] = encode_texts(holders.lapsed);
+}
+
 coord::Task<std::optional<agent::sinks::HostReports>> read_sink_reports(SinkApi& api) {
     using Reports = coord::Result<agent::sinks::HostReports>;
     std::function<coord::Task<Reports>()> work =

@@ -10,6 +10,8 @@
 #include "agent/discovery/sinks/sink_reports.hpp"
 #include "http/roster/parts.hpp"
 
+#include <boost/json/object.hpp>
+
 #include <optional>
 
 namespace http {
@@ -20,5 +22,7 @@ coord::Task<Response> get_sink_rendering(SinkApi& api, const Request& request);
 
 // Returns the reports of the sinks of all hosts; nothing if the core does not answer.
 coord::Task<std::optional<agent::sinks::HostReports>> read_sink_reports(SinkApi& api);
+// Adds "Waits", "OnlyClients" and "LapsedClients" to the reply about a drain or a split.
+void add_holders(const agent::sinks::Holders& holders, boost::json::object& reply);
 
 }  // namespace http

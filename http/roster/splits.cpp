@@ -147,7 +147,7 @@ std::vector<std::string> find_hosts_without_splits(const Api& api) {
 void find_lagging_sinks(const Api& api,
                         const SplitLook& look,
                         const agent::sinks::HostReports& reports,
-                        json::array& waits,
+                        agent::sinks::Holders& waits,
                         json::array& warnings) {
     agent::sinks::DrainedInstances left_out;
     for (const auto* one : look.state.left_out)
@@ -156,15 +156,15 @@ void find_lagging_sinks(const Api& api,
     for (const auto& [host, sinks] : reports) {
         const auto node = api.catalog.find_node(host);
         if (node && agent::catalog::ignores_splits(node->record)) continue;
-        for (const auto& [name, sink] : sinks) {
+        for (const auto& named : sinks) {
+            const auto& sink = named.second;
             if (!agent::sinks::follows(sink.services, look.service)) continue;
             const auto applied = sink.splits.find(agent::fold_case(look.service));
             const bool is_behind = version != (applied == sink.splits.end() ? 0 : applied->second);
-            const auto named = agent::sinks::name_sink(name, host);
             if (sink.ignores_splits != "tags" && (is_behind || holds(sink, left_out)))
-                waits.emplace_back(text(named));
+                waits.add(named, host);
             if (!sink.ignores_splits.empty() && look.split)
-                warnings.emplace_back(text(named +
+                warnings.emplace_back(text(name_sink(named, host) +
                                            " does not follow the shares, because it has \"" +
                                            sink.ignores_splits + "\""));
         }
@@ -178,7 +178,7 @@ coord::Task<Response> tell_split_waits(SinkApi& api, const Request& request) {
     std::optional<agent::sinks::HostReports> reports;
     if (is_current) reports = co_await read_sink_reports(api);
     const SplitLook look(api, request.parameter);
-    json::array waits;
+    agent::sinks::Holders waits{.has_balancer = !reports};
     json::array warnings;
     warn_of_groups(look, warnings);
     if (const auto old = find_hosts_without_splits(api); !old.empty() && look.split)
@@ -189,10 +189,10 @@ coord::Task<Response> tell_split_waits(SinkApi& api, const Request& request) {
     if (reports)
         find_lagging_sinks(api, look, *reports, waits, warnings);
     else
-        waits.emplace_back("the core, which does not answer");
+        waits.awaited.emplace_back("the core, which does not answer");
     const auto ttl = look.view ? api.options.longest_ttl(*look.view) : std::chrono::seconds(0);
     auto out = encode_split_look(look);
-    out["Waits"] = std::move(waits);
+    add_holders(waits, out);
     out["Warnings"] = std::move(warnings);
     out["LastResort"] = text(look.state.describe_last_resort());
     out["CoreAway"] = !is_current;

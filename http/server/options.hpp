@@ -108,7 +108,7 @@ struct ServerOptions {
     ServerLimits limits;
     agent::net::Servers servers = {};            // that answer what this agent does not follow
     agent::overview::Terminal terminal = {};     // this host, for the advice of the overview
-    agent::net::KeptSockets* sockets = nullptr;  // null: opens new ones; for the constructor only
+    agent::net::KeptSockets* sockets = nullptr;  // null: opens new ones; not used after start()
 };
 
 }  // namespace http

@@ -17,6 +17,7 @@ SITUATIONS = {"a lock was taken", "a drain waited for the core", "coreless by dn
 OUT_OF_REACH = {
     "it needs systemd": "unit_refused unit_id_taken unit_without_port port_closed process_ended repair_failed repair_refused systemd_unreachable "
         "unit_port_doubtful unit_without_drain",
+    "it needs an xDS client": "xds_client_behind xds_client_refused xds_not_listening",
     "it needs a real kernel that refuses something": "listeners_unknown hook_failing hook_impaired closing_failed sockets_unknown accept_failing "
         "directory_not_watched name_links_failing disk_stuck",
     "it needs wrong files, labels or rights": "sink_empty configuration_refused file_refused declaration_refused directory_not_read container_refused "

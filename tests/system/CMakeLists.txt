@@ -8,7 +8,7 @@ find_program(SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 function(script_test name label script)
   add_test(NAME ${name} COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN}
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${hanging} COST 30
+  set_tests_properties(${name} PROPERTIES LABELS "${label}" TIMEOUT ${hanging} COST 30
     ENVIRONMENT "ROSTER_BINARY=$<TARGET_FILE:roster>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
@@ -21,7 +21,7 @@ if(ROSTER_WITHOUT)
   list(REMOVE_ITEM main_job command_line_test)  # It tries the commands of all modules.
 endif()
 file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.py)
-list(REMOVE_ITEM scripts end_to_end_test.py without_modules_test.py)
+list(REMOVE_ITEM scripts end_to_end_test.py without_modules_test.py xds_clients_test.py)
 foreach(script ${scripts})
   cmake_path(GET script STEM name)
   if(name IN_LIST main_job)
@@ -32,6 +32,7 @@ foreach(script ${scripts})
 endforeach()
 script_test(system.end_to_end_test main end_to_end_test.py -v OnTheEmbeddedCore)
 script_test(system.apache.end_to_end_test all end_to_end_test.py -v OnApacheZooKeeper)
+script_test(tools.xds_clients_test "slow;tools" xds_clients_test.py -v)
 
 add_dependencies(all_tests roster_without_modules)
 foreach(name without_modules_test main_job_test)
@@ -59,7 +60,7 @@ function(declare property value)
 endfunction()
 declare(COST 200 bridge haproxy_3 replays sinks)
 declare(COST 100 cluster_faults cluster_network findings guide hosts import_stages jobs join kubernetes named_servers openapi outages
-  real_clients repair rolling site_failover sites standby)
+  real_clients repair rolling site_failover sites standby xds)
 # These start early. Otherwise ctest would give each slot that becomes free to a lighter test, and run them last.
 set(heavy ansible_role compose containers image kv_export lint page page_edit page_input page_tls release resolver_service service units)
 declare(PROCESSORS ${most_of_a_processor} ${heavy})

@@ -18,6 +18,7 @@ from kazoo.client import KazooClient
 import cases
 import needs
 import virtual_test
+import xds_clients
 from roster import BINARY, DIG_ON_LOOPBACK, PATIENCE, ROOT, SHORT_SESSION, Agent, pause, wait_until
 
 DOMAIN = "roster.internal"
@@ -25,7 +26,7 @@ IT, PEER = "10.9.0.2", "10.9.0.3"
 DRAWS = 500  # An output that gives an instance 5 % misses it less than once in 2 ** 36 runs.
 COLUMNS = {"A": "addresses", ".one": "addresses", ".query": "addresses", "libnss": "addresses", "virtual": "addresses", "SRV": "SRV",
            "?passing": "`?passing`", "execute": "`execute`", "template": "balancers", "exec": "balancers", "haproxy": "balancers",
-           "envoy": "balancers", "drain": "drain", "status": "status"}
+           "envoy": "balancers", "xds": "xDS", "drain": "drain", "status": "status"}
 SERVICES = {"passes": "passing", "warns": "warning", "fails": "failing", "has closed its port": "closed", "is drained": "draining",
             "is drained with `--now`": "maintenance", "is on a silent host": "silent", "is on a silent host, alone": "only",
             "is held, alone": "held", "fails, and the floor keeps it": "floor",
@@ -45,6 +46,7 @@ dns.name_links = true
 http.listen = ["127.0.0.1:0"]
 coord.listen = ["127.0.0.1:0"]
 connections.virtual = true
+xds.listen = ["unix:{folder}/xds.sock"]
 cluster = {{ servers = ["10.9.0.1"], secret_file = "{folder}/secret" }}  # Only a cluster has silent hosts.
 [[sink]]
 name = "template"
@@ -175,6 +177,11 @@ class Hosts(virtual_test.Case):
                     return "draining" if endpoint["health_status"] == "DRAINING" else "backup" if is_backup else "in"
         return "out"
 
+    def in_xds(self, service):
+        endpoints = xds_clients.ask_once(self.folder / "xds.sock", service)
+        priorities = [] if isinstance(endpoints, str) else [one.priority for one in endpoints if one.address == IT]
+        return "out" if not priorities else "backup" if priorities[0] else "in"
+
     def in_status(self, service):
         overview = self.near.get("/v1/roster/overview").json()
         sections = {"Wrong": "wrong", "OnPurpose": "on purpose"}
@@ -188,7 +195,7 @@ class Hosts(virtual_test.Case):
                 "?passing": word(self.ports[service] in self.near.healthy_ports(service)),
                 "execute": word(any(entry["Service"]["Address"] == IT for entry in executed)),
                 "template": self.in_template(service), "exec": self.given_to_program(service), "haproxy": self.in_haproxy(service),
-                "envoy": self.in_envoy(service), "status": self.in_status(service),
+                "envoy": self.in_envoy(service), "xds": self.in_xds(service), "status": self.in_status(service),
                 "drain": "waits" if self.near.get(f"/v1/roster/drain/{service}-it").json().get("Unpublished") else "done"}
 
     def await_outputs(self, service, expected):
@@ -280,7 +287,7 @@ class Zones(Hosts):
     """The zone "a" has five instances. "it" is in the zone "b"."""
 
     SERVICE = "distant"
-    OUTPUTS = ("A", ".one", ".query", "libnss", "virtual", "SRV", "template", "exec", "haproxy")
+    OUTPUTS = ("A", ".one", ".query", "libnss", "virtual", "SRV", "template", "exec", "haproxy", "xds")
 
     def setUp(self):
         super().setUp()

@@ -1,10 +1,13 @@
 #include "agent/base/net/kept_sockets.hpp"
 
+#include "coord/base/encoding.hpp"
 #include "coord/base/log.hpp"
 
 #include <boost/asio/ip/udp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -19,8 +22,22 @@ std::string name_of(int type, const boost::asio::ip::address& address, std::uint
     return (type == SOCK_DGRAM ? "udp " : "tcp ") + ip + " " + std::to_string(port);
 }
 
-// Returns nothing if it is not an IP socket.
+// "unix /run/roster/xds.sock". Names in systemd's store are also printable ASCII, and at most 255 bytes.
+std::string name_of_path(const std::string& path) {
+    constexpr std::size_t bytes_max = 255;
+    const auto is_plain = [](char c) { return c == '/' || coord::is_unreserved(c); };
+    return ("unix " + coord::percent_encode(path, is_plain)).substr(0, bytes_max);
+}
+
+// Returns nothing if it is neither a Unix socket nor an IP socket.
 std::string name_of(int descriptor) {
+    boost::asio::local::stream_protocol::endpoint local;
+    auto local_size = static_cast<::socklen_t>(local.capacity());
+    if (::getsockname(descriptor, local.data(), &local_size) == 0 &&
+        local.data()->sa_family == AF_UNIX && local_size <= local.capacity()) {
+        local.resize(local_size);
+        return name_of_path(local.path());
+    }
     boost::asio::ip::udp::endpoint bound;
     auto size = static_cast<::socklen_t>(bound.capacity());
     int type = 0;
@@ -54,6 +71,14 @@ int KeptSockets::take(int type, const boost::asio::ip::address& address, std::ui
     const int descriptor = found->second.descriptor;
     inherited_.erase(found);
     return descriptor;
+}
+
+// If its file is gone, no client can reach the inherited socket.
+int KeptSockets::take(const std::string& path) {
+    std::error_code missing;
+    if (!std::filesystem::is_socket(path, missing)) return -1;
+    const auto found = inherited_.extract(name_of_path(path));
+    return found ? found.mapped().descriptor : -1;
 }
 
 // A listener on 127.0.0.1 blocks the port for one on 0.0.0.0, and the other way round. Closing it

@@ -41,6 +41,8 @@ public:
     // Returns an inherited socket of this type (SOCK_DGRAM, SOCK_STREAM) that is bound there; -1 if
     // there is none. The caller owns it.
     int take(int type, const boost::asio::ip::address& address, std::uint16_t port);
+    // The same for the Unix socket with this path.
+    int take(const std::string& path);
     // Registers a bound socket for the next process. It must stay open until settle().
     void keep(int descriptor) { ours_.push_back(descriptor); }
     // Call it once all listeners are bound.

@@ -17,7 +17,7 @@ namespace {
 
 struct ServiceUse {
     std::vector<Row> connections;
-    std::vector<Row> others;  // sinks and lookups
+    std::vector<Row> others;  // sinks, xDS clients and lookups
     std::string why;          // hosts are missing
     std::string unseen;       // empty in releases before 0.6.0
 };
@@ -34,6 +34,11 @@ Row read_following_sink(const JsonReader& in) {
     return {in.text("Node"), "sink " + in.text("Sink"), "follows it now"};
 }
 
+Row read_subscriber(const JsonReader& in) {
+    const auto lapse = in.text("Lapse");
+    return {in.text("Node"), "xDS, " + in.text("Client"), lapse.empty() ? "follows it now" : lapse};
+}
+
 Row read_last_lookup(const JsonReader& in) {
     const std::chrono::seconds ago(in.number("AgoSeconds"));
     return {in.text("Node"), in.text("By"), net::short_duration(ago) + " ago"};
@@ -45,6 +50,8 @@ ServiceUse read_service_use(const JsonReader& in) {
                    read_list(in, "Sinks", read_following_sink),
                    in.text("Why"),
                    in.text("Unseen")};
+    for (auto& row : read_list(in, "Subscribers", read_subscriber))
+        use.others.push_back(std::move(row));
     for (auto& row : read_list(in, "Lookups", read_last_lookup))
         use.others.push_back(std::move(row));
     return use;

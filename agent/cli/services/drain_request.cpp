@@ -45,7 +45,9 @@ DrainedTarget read_drained_target(const JsonReader& in) {
             std::chrono::milliseconds(in.number("TtlMs")),
             in.flag("Unpublished"),
             read_texts(in, "StaleHosts"),
-            in.flag("CoreAway")};
+            in.flag("CoreAway"),
+            in.flag("OnlyClients"),
+            read_texts(in, "LapsedClients")};
 }
 
 ApiResult

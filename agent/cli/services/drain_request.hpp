@@ -56,7 +56,9 @@ struct DrainedTarget {
     std::chrono::milliseconds ttl{};            // how long their DNS caches may have it after that
     bool is_unpublished = false;                // The agent of its host has not applied the drain.
     std::vector<std::string> stale_hosts = {};  // They cannot update their virtual addresses.
-    bool is_core_away = false;  // Then the agent cannot tell whether the drain is published.
+    bool is_core_away = false;      // Then the agent cannot tell whether the drain is published.
+    bool has_only_clients = false;  // All of `waits` are xDS clients.
+    std::vector<std::string> lapsed_clients = {};  // xDS clients that are no longer waited for
 };
 
 void add_parameter(std::string& path, std::string_view key, const std::string& value);

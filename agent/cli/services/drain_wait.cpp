@@ -10,11 +10,13 @@
 #include "agent/cli/reply.hpp"
 #include "agent/cli/services/drain_request.hpp"
 #include "agent/cli/table.hpp"
+#include "agent/discovery/sinks/sink_reports.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -45,9 +47,19 @@ std::string format_waits(const DrainedTarget& target) {
     return waits;
 }
 
+void excuse_xds_clients(DrainedTarget& target, Clock::duration waited, bool is_time_up) {
+    if (!target.has_only_clients || (waited < sinks::xds_client_patience && !is_time_up)) return;
+    for (const auto& client : std::exchange(target.waits, {}))
+        target.lapsed_clients.push_back(client + ", which has not acknowledged its list");
+}
+
 void warn_of_stale_hosts(const Console& console,
                          const DrainOptions& options,
                          const DrainedTarget& target) {
+    for (const auto& client : target.lapsed_clients)
+        complain(console,
+                 options.command,
+                 {exit_ok, "warning: calls may still go to the former instances from " + client});
     if (target.stale_hosts.empty()) return;
     complain(console,
              options.command,
@@ -64,13 +76,14 @@ SiteWait::SiteWait(const std::optional<DrainedTarget>& in_force) {
 void SiteWait::add_waits(const DrainOptions& options,
                          Clock::time_point give_up,
                          DrainedTarget& to) {
+    const auto others = to.waits.size();
     if (to.asks_sites && !is_confirmed_) confirm(options, give_up, to);
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(caches_expire_ - Clock::now());
-    if (left <= to.cached) return;
-    if (to.cached.count() == 0)
+    if (left > to.cached && to.cached.count() == 0)
         to.waits.push_back("DNS caches, for " +
                            net::short_duration(std::chrono::ceil<std::chrono::seconds>(left)));
-    to.cached = left;
+    to.cached = std::max(to.cached, left);
+    if (to.waits.size() > others) to.has_only_clients = false;
 }
 
 int SiteWait::conclude(const Console& console, const DrainOptions& options) const {
@@ -146,14 +159,15 @@ int wait_for_clients(const Console& console,
             return complain(console, "drain", *failure);
         auto& target = std::get<DrainedTarget>(answer);
         sites.add_waits(options, give_up, target);
-        if (target.waits.empty()) {
-            warn_of_stale_hosts(console, options, target);
-            return sites.conclude(console, options);
-        }
         const auto now = Clock::now();
         if (!wait && target.cached.count() > 0)
             give_up = std::max(give_up, now + target.cached + wait_after_caches);
         const bool is_cut = options.end && now + asking_pause >= *options.end;
+        excuse_xds_clients(target, now - begin, now >= give_up || is_cut);
+        if (target.waits.empty()) {
+            warn_of_stale_hosts(console, options, target);
+            return sites.conclude(console, options);
+        }
         const auto until = net::parse_duration(options.until);
         if (until && now >= begin + *until)
             return complain(console,

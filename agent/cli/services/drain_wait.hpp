@@ -39,6 +39,9 @@ private:
 };
 
 std::string format_waits(const DrainedTarget& target);
+// Ends the wait if only xDS clients are left, and they have had their time. They then cause a warning.
+void excuse_xds_clients(DrainedTarget& target, SiteWait::Clock::duration waited, bool is_time_up);
+// Also warns of those clients.
 void warn_of_stale_hosts(const Console& console,
                          const DrainOptions& options,
                          const DrainedTarget& target);

@@ -162,6 +162,7 @@ int await_split(const Console& console, const SplitOptions& options, const catal
         const auto now = Clock::now();
         if (!wait && target.cached.count() > 0)
             give_up = std::max(give_up, now + target.cached + wait_after_caches);
+        excuse_xds_clients(target, now - begin, now >= give_up);
         const bool is_done = target.waits.empty() && last.last_resort.empty();
         if (!is_done && now < give_up) {
             pause_for(asking_pause);

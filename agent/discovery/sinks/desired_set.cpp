@@ -6,6 +6,7 @@
 #include "agent/base/net/endpoint.hpp"
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
+#include "agent/discovery/catalog/named_ports.hpp"
 #include "agent/discovery/catalog/split.hpp"
 #include "coord/base/encoding.hpp"
 
@@ -63,6 +64,25 @@ DesiredInstance desired_instance(const verdict::Choice& choice) {
             .meta = record.meta(),
             .backup = is_backup(choice.rule) || choice.rule == verdict::Rule::next_site,
             .draining = is_leaving(choice.rule) || choice.weight == 0};
+}
+
+std::optional<catalog::OfferedPort> find_named_port(const catalog::InstanceView& instance,
+                                                    std::uint16_t port) {
+    for (auto& named : catalog::named_ports(instance))
+        if (named.port == port && !named.is_of_mesh()) return std::move(named);
+    return std::nullopt;
+}
+
+// `is_named`: some instance of the service has that port as a named one.
+void use_port(DesiredInstance& wanted,
+              const catalog::InstanceView& instance,
+              std::uint16_t port,
+              bool is_named) {
+    if (!is_named && wanted.port == 0) wanted.port = port;
+    if (!is_named || wanted.port == port) return;
+    const auto named = find_named_port(instance, port);
+    wanted.port = named ? port : 0;
+    if (named) wanted.address = carried_address(named->addresses(instance).front());
 }
 
 void keep_distinct(std::vector<std::string>& addresses) {
@@ -171,9 +191,17 @@ DesiredService desire(const catalog::ServiceView& service,
         .zone = sink.zone,
         .where = where,
         .weight_max = sink.kind == "haproxy" ? haproxy_weight_max : verdict::listed_weight_max};
+    return desire(service, question, 0);
+}
+
+DesiredService
+desire(const catalog::ServiceView& service, const verdict::Question& question, std::uint16_t port) {
     DesiredService desired{.name = service.name, .instances = {}, .is_registered = true};
     desired.instances.reserve(service.instances.size());
     const auto choices = verdict::select(service, question);
+    const bool is_named = port != 0 && std::ranges::any_of(choices, [&](const auto& choice) {
+                              return find_named_port(*choice.instance, port).has_value();
+                          });
     // HAProxy has only one level of backups.
     const bool takes_next_site = std::ranges::none_of(choices, is_backup, &verdict::Choice::rule);
     for (const auto& choice : choices) {
@@ -187,6 +215,7 @@ DesiredService desire(const catalog::ServiceView& service,
         const bool is_next = takes_next_site && choice.rule == verdict::Rule::next_site;
         if (!verdict::is_in(choice.rule) && !is_leaving(choice.rule) && !is_next) continue;
         auto wanted = desired_instance(choice);
+        use_port(wanted, instance, port, is_named);
         if (!wanted.draining && !is_next && !wanted.address.empty())
             desired.addresses.push_back(wanted.address);
         if (is_carried(wanted))
@@ -198,6 +227,29 @@ DesiredService desire(const catalog::ServiceView& service,
     keep_distinct(desired.addresses);
     keep_first(desired.instances);
     return desired;
+}
+
+std::vector<DesiredInstance> list_endpoints(const DesiredService& service) {
+    if (!is_in_service(service)) return {};
+    const auto rank_of = [](const auto& one) { return std::pair(one.draining, one.backup); };
+    std::vector<DesiredInstance> endpoints;
+    std::map<std::pair<std::string_view, std::uint16_t>, std::size_t> places;
+    for (const auto& instance : service.instances) {
+        const auto [place, is_new] =
+            places.try_emplace({instance.address, instance.port}, endpoints.size());
+        if (is_new) {
+            endpoints.push_back(instance);
+            continue;
+        }
+        auto& known = endpoints[place->second];
+        if (rank_of(instance) < rank_of(known))
+            known = instance;
+        else if (rank_of(instance) == rank_of(known))
+            known.weight =
+                static_cast<std::uint16_t>(std::min(known.weight + instance.weight, UINT16_MAX));
+    }
+    keep_first(endpoints);
+    return endpoints;
 }
 
 bool concerns_sinks(const catalog::Instances::Change& change) {

@@ -79,6 +79,14 @@ bool awaits_release(const catalog::InstanceView& instance);
 DesiredService desire(const catalog::ServiceView& service,
                       const config::SinkConfig& sink,
                       const catalog::Where& where = {catalog::Scope::plain});
+// `port`, as at a virtual address: a named port leads to the instances that have it. Any other number
+// stands for the registered port, or is used where an instance has none.
+DesiredService
+desire(const catalog::ServiceView& service, const verdict::Question& question, std::uint16_t port);
+// Returns one instance for each address and port, as Envoy and gRPC demand. If several share them, the
+// one that gets clients first stands for all, with the sum of the weights of its equals.
+// The list is empty if all drain. Otherwise its first priority is not that of the backups.
+std::vector<DesiredInstance> list_endpoints(const DesiredService& service);
 // Whether the change may alter the result of desire(). A check's new output usually does not.
 bool concerns_sinks(const catalog::Instances::Change& change);
 

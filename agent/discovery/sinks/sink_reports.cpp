@@ -54,6 +54,8 @@ std::string encode(const HostReport& report) {
         auto& report_of_sink = out[name].as_object();
         if (sink.spans_sites) report_of_sink["spansSites"] = true;
         if (!sink.ignores_splits.empty()) report_of_sink["ignoresSplits"] = sink.ignores_splits;
+        if (!sink.client.empty()) report_of_sink["client"] = sink.client;
+        if (!sink.lapse.empty()) report_of_sink["lapse"] = sink.lapse;
         json::object splits;
         for (const auto& [service, version] : sink.splits) {
             bytes += service.size() + version_bytes_max;
@@ -79,15 +81,20 @@ Parsed<HostReport> decode_host_report(std::string_view text) {
                             {released.begin(), released.end()},
                             in.flag("spansSites"),
                             in.get<decltype(SinkReport::splits)>("splits"),
-                            in.text("ignoresSplits")};
+                            in.text("ignoresSplits"),
+                            in.text("client"),
+                            in.text("lapse")};
         }
     }
     if (!error.empty()) return {std::nullopt, std::move(error)};
     return {std::move(report), {}};
 }
 
-std::string name_sink(const std::string& sink, const std::string& host) {
-    return "sink \"" + sink + "\" on host \"" + host + "\"";
+std::string name_sink(const HostReport::value_type& sink, const std::string& host) {
+    const auto& [name, report] = sink;
+    return (report.client.empty() ? "sink \"" + name + "\""
+                                  : "the xDS client of " + report.client) +
+           " on host \"" + host + "\"";
 }
 
 bool holds(const SinkReport& sink, const DrainedInstances& drained) {
@@ -96,11 +103,19 @@ bool holds(const SinkReport& sink, const DrainedInstances& drained) {
     });
 }
 
-std::vector<std::string> find_holders(const HostReports& reports, const DrainedInstances& drained) {
-    std::vector<std::string> holders;
+void Holders::add(const HostReport::value_type& sink, const std::string& host) {
+    const auto& report = sink.second;
+    if (!report.lapse.empty())
+        return lapsed.push_back(name_sink(sink, host) + ", which " + report.lapse);
+    awaited.push_back(name_sink(sink, host));
+    has_balancer = has_balancer || report.client.empty();
+}
+
+Holders find_holders(const HostReports& reports, const DrainedInstances& drained) {
+    Holders holders;
     for (const auto& [host, sinks] : reports) {
-        for (const auto& [name, sink] : sinks)
-            if (holds(sink, drained)) holders.push_back(name_sink(name, host));
+        for (const auto& sink : sinks)
+            if (holds(sink.second, drained)) holders.add(sink, host);
     }
     return holders;
 }

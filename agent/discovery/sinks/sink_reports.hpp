@@ -14,6 +14,7 @@
 #include "coord/client/client.hpp"
 #include "coord/recipe/reconciler.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -24,6 +25,8 @@
 namespace agent::sinks {
 
 inline constexpr std::string_view sinks_root = "/roster/sinks";
+// How long a drain or a split waits for an xDS client. Debian's grpcio takes up to 12 s while it is idle.
+inline constexpr std::chrono::seconds xds_client_patience{15};
 
 struct SinkReport {
     std::vector<std::string> services;  // names and patterns, as configured
@@ -32,6 +35,9 @@ struct SinkReport {
     bool spans_sites = false;  // it follows "any" or "all", so its services need not run here
     std::map<std::string, std::int64_t> splits = {};  // their versions, by service in lower case
     std::string ignores_splits = {};  // the setting that keeps it from following them, if any
+    // Only for the xDS streams of a program. Nobody waits long for those.
+    std::string client = {};  // "user billing (billing.service)"
+    std::string lapse = {};   // why nobody waits for it any more: "rejects its list"; or empty
 
     bool operator==(const SinkReport&) const = default;
 };
@@ -43,12 +49,20 @@ using DrainedInstances = std::multimap<std::string, std::string>;  // by service
 std::string encode(const HostReport& report);
 Parsed<HostReport> decode_host_report(std::string_view json);
 
-// `sink "edge" on host "h1"`
-std::string name_sink(const std::string& sink, const std::string& host);
+// `sink "edge" on host "h1"`, `the xDS client of user billing (billing.service) on host "h1"`
+std::string name_sink(const HostReport::value_type& sink, const std::string& host);
 // Whether the sink has not released all of `drained`.
 bool holds(const SinkReport& sink, const DrainedInstances& drained);
-// Returns the names of all such sinks.
-std::vector<std::string> find_holders(const HostReports& reports, const DrainedInstances& drained);
+
+// The sinks that have not followed a drain or a split, in words.
+struct Holders {
+    std::vector<std::string> awaited = {};
+    std::vector<std::string> lapsed = {};  // xDS clients that nobody waits for, with the reason
+    bool has_balancer = false;             // Not all that are awaited are xDS clients.
+
+    void add(const HostReport::value_type& sink, const std::string& host);
+};
+Holders find_holders(const HostReports& reports, const DrainedInstances& drained);
 
 class SinkReports {
 public:

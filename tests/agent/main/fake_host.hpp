@@ -196,6 +196,9 @@ private:
     void add_to(extension::Parts& parts, extension::Parts::Catalog catalog) override {
         parts.add(*this, catalog);
     }
+    std::vector<std::string> open(const http::ModuleListeners& /*listeners*/) override {
+        return {};
+    }
     void show(const Shown& publication) override { publish(*publication); }
     void show(const std::shared_ptr<const overview::OwnState>& own) override {
         problems_of_host = own->problems;

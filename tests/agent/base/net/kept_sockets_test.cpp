@@ -1,8 +1,11 @@
 #include "agent/base/net/kept_sockets.hpp"
 
+#include "tests/support/temporary_directory.hpp"
+
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/udp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
 #include <gmock/gmock.h>
 
 #include <fcntl.h>
@@ -53,6 +56,25 @@ TEST(KeptSockets, are_given_to_the_listener_of_their_address) {
     sockets.keep(inherited);
     sockets.settle();
     EXPECT_THAT(store.calls, ElementsAre("keep " + bound.name()));
+    ::close(inherited);
+}
+
+TEST(KeptSockets, a_unix_socket_is_taken_only_while_its_file_exists) {
+    const coord::TemporaryDirectory directory;
+    const auto path = (directory / "a:b.sock").string();
+    boost::asio::io_context io;
+    boost::asio::local::stream_protocol::acceptor bound(io, {path});
+    Store store;
+    const int inherited = ::dup(bound.native_handle());
+    agent::net::KeptSockets sockets({{"1", inherited}, {"2", ::dup(inherited)}}, store.doors());
+
+    EXPECT_EQ(sockets.take(path), inherited);
+    ::unlink(path.c_str());
+    EXPECT_EQ(sockets.take(path), -1);
+
+    sockets.keep(inherited);
+    sockets.settle();
+    EXPECT_THAT(store.calls, ElementsAre("remove 2", testing::EndsWith("/a%3Ab.sock")));
     ::close(inherited);
 }
 

@@ -35,10 +35,27 @@ TEST(HostReport, every_sink_that_follows_the_service_must_release_the_instance) 
     const HostReports reports{{"lb1", {{"edge", {{"web"}, {"web-1@h1"}}}}},
                               {"lb2", {{"edge", {{"w*"}}}, {"other", {{"api"}}}}}};
 
-    EXPECT_EQ(find_holders(reports, {{"web", "web-1@h1"}}), Texts{R"(sink "edge" on host "lb2")"});
-    EXPECT_EQ(find_holders(reports, {{"web", "web-1@h1"}, {"web", "web-2@h1"}}),
+    EXPECT_EQ(find_holders(reports, {{"web", "web-1@h1"}}).awaited,
+              Texts{R"(sink "edge" on host "lb2")"});
+    EXPECT_EQ(find_holders(reports, {{"web", "web-1@h1"}, {"web", "web-2@h1"}}).awaited,
               (Texts{R"(sink "edge" on host "lb1")", R"(sink "edge" on host "lb2")"}));
-    EXPECT_EQ(find_holders(reports, {{"db", "db@h1"}}), Texts{});
+    EXPECT_EQ(find_holders(reports, {{"db", "db@h1"}}).awaited, Texts{});
+}
+
+TEST(HostReport, an_xds_client_is_awaited_until_it_lapses) {
+    const SinkReport client{.services = {"web"}, .client = "user app"};
+    auto lapsed = client;
+    lapsed.lapse = "rejects its list";
+    HostReports reports{{"h1", {{"xds 1", client}, {"xds 2", lapsed}}}};
+    EXPECT_EQ(decode_host_report(encode(reports["h1"])).value, reports["h1"]);
+
+    const auto holders = find_holders(reports, {{"web", "web-1@h1"}});
+    EXPECT_EQ(holders.awaited.size(), 1U);
+    EXPECT_EQ(holders.lapsed.size(), 1U);
+    EXPECT_FALSE(holders.has_balancer);
+
+    reports["h2"]["edge"] = {{"web"}};
+    EXPECT_TRUE(find_holders(reports, {{"web", "web-1@h1"}}).has_balancer);
 }
 
 class SinkReportsTest : public testing::Test {
