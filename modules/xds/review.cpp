@@ -15,8 +15,8 @@ constexpr std::chrono::seconds reported_after{1};
 // The reports share a znode with those of the sinks. Drains do not wait for what is left out.
 constexpr std::size_t reported_bytes_max = 256U << 10U;
 constexpr std::size_t report_overhead_bytes = 100;
-constexpr std::size_t named_clients_max = 8;  // in `roster status`
-constexpr std::int64_t no_version = INT64_MAX;       // of a split that a stream has not accepted
+constexpr std::size_t named_clients_max = 8;    // in `roster status`
+constexpr std::int64_t no_version = INT64_MAX;  // of a split that a stream has not accepted
 
 // What some streams have accepted.
 struct Progress {

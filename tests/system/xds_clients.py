@@ -20,6 +20,7 @@ SOCKET = "/run/roster/xds.sock"  # in the package's bootstrap file, and in the e
 METHOD = "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"
 CLUSTERS = "type.googleapis.com/envoy.config.cluster.v3.Cluster"
 ENDPOINTS = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
+TIMEOUT_MS = round(10_000 * PATIENCE)
 KINDS = {"debian": "Python, Debian's", "python": "Python", "go": "Go", "java": "Java", "node": "Node", "envoy": "Envoy"}
 
 
@@ -82,7 +83,7 @@ class Server(Program):
 class Client(Program):
     """Calls until the end of the block."""
 
-    def __init__(self, kind, target, socket_path=SOCKET, timeout_ms=round(10_000 * PATIENCE), prefix=()):
+    def __init__(self, kind, target, socket_path=SOCKET, timeout_ms=TIMEOUT_MS, prefix=()):
         bootstrap = (ROOT / "packaging/xds.json").read_text().replace(SOCKET, str(socket_path))
         super().__init__([*prefix, *command_of(kind), target, str(timeout_ms)], {"GRPC_XDS_BOOTSTRAP_CONFIG": bootstrap})
 
