@@ -235,6 +235,7 @@ Touched CatalogView::apply(const agent::catalog::Publication& publication, TimeP
     connected_ = publication.connected;
     if (is_news) connection_changed_.notify();
     directory_ = publication.directory;
+    remote_directory_ = publication.remote_directory;
     for (const auto& change : publication.nodes) apply(change, touched);
     if (!touched.keys.empty()) touched.keys.emplace_back(nodes_key);
     for (const auto& [before, after] : publication.services) {

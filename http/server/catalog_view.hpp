@@ -124,6 +124,10 @@ public:
     [[nodiscard]] const ServerNodes& server_nodes() const { return server_nodes_; }
     // The names of all services, if this view has only some of them; otherwise null.
     [[nodiscard]] const agent::catalog::NameList* directory() const { return directory_.get(); }
+    // The same for other sites.
+    [[nodiscard]] const agent::catalog::NameList* remote_directory() const {
+        return remote_directory_.get();
+    }
     // The services with an instance that has this address of its own, and the nodes that have it.
     // The first call builds an index, which is then kept up to date.
     [[nodiscard]] const AddressIndex& addresses();
@@ -162,6 +166,7 @@ private:
     Nodes nodes_;
     ServerNodes server_nodes_;
     std::shared_ptr<const agent::catalog::NameList> directory_;
+    std::shared_ptr<const agent::catalog::NameList> remote_directory_;
     std::shared_ptr<AddressIndex> addresses_;
     std::uint64_t index_ = 1;
     std::uint64_t version_ = 0;

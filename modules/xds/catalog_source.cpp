@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t asking_max = 64;  // services at a time
 constexpr std::chrono::seconds asking_again_after{1};
+constexpr std::chrono::seconds asking_for_room_after{30};
 
 bool is_tag_of_http2(std::string_view tag) {
     return catalog::is_same_name(tag, "grpc") || catalog::is_same_name(tag, "http2");
@@ -72,8 +73,12 @@ coord::Task<void> CatalogSource::ask(std::string service) {
     const auto found = wanted_.find(service);
     if (found == wanted_.end()) co_return;
     auto& wanted = found->second;
-    wanted.due = std::chrono::steady_clock::now() + (refusal ? asking_again_after : keep_ / 4);
-    if (refusal && refusal->status != too_many) co_return;
+    const auto now = std::chrono::steady_clock::now();
+    if (refusal && refusal->status != too_many) {
+        wanted.due = now + asking_again_after;
+        co_return;
+    }
+    wanted.due = now + (refusal ? asking_for_room_after : keep_ / 4);
     wanted.is_known = !refusal;
     wanted.failure = refusal ? "Roster follows as many services as catalog.follow_max allows" : "";
     on_known_(service);
@@ -92,9 +97,13 @@ Clusters CatalogSource::list_clusters() const {
     for (const auto& [name, service] : catalog.services()) add(name, service.tags);
     if (const auto* const directory = catalog.directory())
         for (std::size_t i = 0; i < directory->size(); ++i) add(directory->at(i), {});
+    if (catalog.sites() == nullptr) return clusters;
     for (const auto& [name, remote] : catalog.remote_counts())
-        if (catalog.sites() != nullptr && catalog.sites()->rule_of(name) != nullptr)
+        if (catalog.sites()->rule_of(name) != nullptr)
             for (const auto& [site, there] : remote.by_site) add(name, there.tags);
+    if (const auto* const directory = catalog.remote_directory())
+        for (std::size_t i = 0; i < directory->size(); ++i)
+            if (catalog.sites()->rule_of(directory->at(i)) != nullptr) add(directory->at(i), {});
     return clusters;
 }
 

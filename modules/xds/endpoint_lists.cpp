@@ -1,4 +1,4 @@
-// Tested by: tests/modules/xds/stream_test.cpp
+// Tested by: tests/system/xds_test.py
 #include "modules/xds/endpoint_lists.hpp"
 
 #include "agent/discovery/catalog/any_case.hpp"
@@ -66,11 +66,13 @@ void note_planned_changes(EndpointList& list,
 
 EndpointLists::Subscription::Subscription(EndpointLists& lists,
                                           Target target,
+                                          const Account& account,
                                           const std::function<void()>& on_change)
     : lists_(lists),
       target_(std::move(target)),
       on_change_(on_change),
-      entry_(lists.lists_[target_.service][target_]) {
+      entry_(lists.lists_[target_.service].try_emplace(target_, account).first->second) {
+    if (!target_.is_plain()) static_cast<void>(entry_.lease.resize(1));  // refuse() has checked it.
     if (entry_.subscribers.empty()) lists.refresh(target_, entry_);
     entry_.subscribers.insert(this);
 }
@@ -90,6 +92,13 @@ const EndpointList& EndpointLists::Subscription::list() const { return entry_.li
 EndpointLists::EndpointLists(Source& source, verdict::Question question)
     : source_(source), question_(std::move(question)) {
     question_.weight_max = verdict::listed_weight_max;
+}
+
+std::string EndpointLists::refuse(const Target& target, const Account& account) const {
+    const auto found = lists_.find(target.service);
+    if (target.is_plain() || (found != lists_.end() && found->second.contains(target))) return {};
+    Lease trial(account, Use::variants);
+    return trial.resize(1) ? std::string() : trial.describe();
 }
 
 void EndpointLists::refresh(const std::string& service) {
@@ -119,7 +128,8 @@ void EndpointLists::refresh(const Target& target, Entry& entry) {
         list.encoded = std::move(encoded);
         list.revision = next_revision();
     }
-    list.has_this_site = found->where.scope != catalog::Scope::site;
+    list.is_registered = desired.is_registered;
+    list.has_this_site = found->failure.empty() && found->where.scope != catalog::Scope::site;
     note_planned_changes(list, desired, instances_of(service.get()), !target.tags.empty());
     if (has_changed)
         for (const auto* subscriber : entry.subscribers) subscriber->on_change_();

@@ -10,6 +10,7 @@
 
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/verdict/question.hpp"
+#include "modules/xds/quota.hpp"
 #include "modules/xds/target.hpp"
 
 #include <cstddef>
@@ -30,7 +31,8 @@ struct EndpointList {
     Revision revision = 0;  // of `encoded`; 0: the service is not known yet, so nothing is sent
     std::string encoded;
     std::size_t localities = 0;  // see encode_endpoints()
-    bool has_this_site = true;
+    bool is_registered = false;
+    bool has_this_site = true;  // Otherwise no drain or split waits for it.
     // What a drain or a split waits for, with the revision that a client needs for it:
     std::map<std::string, Revision> left;  // by instance_name()
     std::int64_t split = 0;                // its version
@@ -63,7 +65,10 @@ public:
     // Keeps a list, until it is destroyed. `on_change` must not end or add a subscription.
     class Subscription {
     public:
-        Subscription(EndpointLists& lists, Target target, const std::function<void()>& on_change);
+        Subscription(EndpointLists& lists,
+                     Target target,
+                     const Account& account,
+                     const std::function<void()>& on_change);
         ~Subscription();
         Subscription(const Subscription&) = delete;
         Subscription& operator=(const Subscription&) = delete;
@@ -80,6 +85,8 @@ public:
 
     EndpointLists(Source& source, verdict::Question question);
 
+    // Returns why the account cannot subscribe to the target; empty if it can.
+    [[nodiscard]] std::string refuse(const Target& target, const Account& account) const;
     void refresh(const std::string& service);  // in lower case
     [[nodiscard]] bool has(const std::string& service) const { return lists_.contains(service); }
     [[nodiscard]] std::vector<std::string> services() const;
@@ -87,6 +94,9 @@ public:
 
 private:
     struct Entry {
+        explicit Entry(const Account& account) : lease(account, Use::variants) {}
+
+        Lease lease;
         EndpointList list;
         std::set<const Subscription*> subscribers;
     };

@@ -276,7 +276,9 @@ std::size_t GrpcSession::fill(Exchange& exchange, std::uint8_t* to, std::size_t 
     if (out.bytes.empty() && exchange.call) {
         auto message = exchange.call->next_message();
         if (!message) return 0;
-        if (out.reserve(message->size()))
+        if (message->size() > response_bytes_max)
+            end(exchange, {Code::resource_exhausted, "The response exceeds 16 MiB"});
+        else if (out.reserve(message->size()))
             out.bytes = with_prefix(std::move(*message));
         else
             end(exchange, {Code::resource_exhausted, out.lease.describe()});

@@ -24,6 +24,7 @@ struct nghttp2_session;
 namespace agent::xds {
 
 inline constexpr std::size_t request_bytes_max = std::size_t{2} << 20U;
+inline constexpr std::size_t response_bytes_max = std::size_t{16} << 20U;
 
 struct GrpcStatus {
     enum class Code : std::uint8_t {

@@ -44,6 +44,7 @@ public:
     // `list` is the result of one of the two functions below.
     void add_endpoints(std::string_view name, std::string_view list);
 
+    [[nodiscard]] std::size_t size() const { return message_.size(); }
     std::string finish() { return std::move(message_); }
 
 private:

@@ -64,12 +64,16 @@ public:
         for (const auto& [name, report] : review.reports) reports_.put(name, report);
         last_ = std::move(review);
     }
+    void stop() { *is_stopping_ = true; }
     void note_failure(const std::string& why) {
         coord::logger("agent.xds").error("{}", why);
         failures_.push_back({.name = "xds_not_listening", .text = why, .about = why});
     }
 
     [[nodiscard]] const std::shared_ptr<Counters>& counters() const { return counters_; }
+    [[nodiscard]] std::shared_ptr<const std::atomic<bool>> is_stopping() const {
+        return is_stopping_;
+    }
     [[nodiscard]] std::vector<coord::Metric> metrics() const { return counters_->metrics.read(); }
     [[nodiscard]] Problems problems() const {
         auto all = failures_;
@@ -80,6 +84,7 @@ public:
 private:
     sinks::SinkReports& reports_;
     std::shared_ptr<Counters> counters_ = std::make_shared<Counters>();
+    std::shared_ptr<std::atomic<bool>> is_stopping_ = std::make_shared<std::atomic<bool>>();
     Problems failures_;
     Review last_;
 };
@@ -93,7 +98,8 @@ void build_parts(const extension::Agent& agent) {
             reporter.take(std::move(review));
         });
     };
-    const ServerOptions options{reporter.counters(), report, agent.config.catalog.keep};
+    const ServerOptions options{
+        reporter.counters(), reporter.is_stopping(), report, agent.config.catalog.keep};
     const auto make = [&](http::Api& api) { return make_server(api, options); };
     for (const auto& failure : agent.listen({"xds", listen, make})) reporter.note_failure(failure);
 }

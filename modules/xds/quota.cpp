@@ -24,7 +24,7 @@ std::string Lease::describe() const {
         "connections",
         "streams",
         "names",
-        "names with a tag, a site or a port",
+        "different names with a tag, a site or a port",
         "bytes of unfinished messages"};
     const auto use = static_cast<std::size_t>(use_);
     return fmt::format("Roster allows the xDS clients of a user {} {}, and those of all users {}",

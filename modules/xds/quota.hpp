@@ -18,13 +18,13 @@ namespace agent::xds {
 enum class Use : std::uint8_t {
     connections,
     streams,
-    names,     // of resources that streams subscribe to
-    variants,  // names with a tag, a site or a port: each has a list of its own
+    names,     // of resources that streams subscribe to; a long one counts as several
+    variants,  // lists for a tag, a site or a port; only the first subscriber pays
     bytes,     // of large messages that are not yet received or sent as a whole
 };
 using Amounts = std::array<std::size_t, 5>;  // by Use
 
-inline constexpr Amounts user_limits{4096, 4096, 100'000, 4096, std::size_t{64} << 20U};
+inline constexpr Amounts user_limits{4096, 4096, 100'000, 256, std::size_t{64} << 20U};
 inline constexpr std::size_t users_at_their_limits = 4;  // All users together get that much.
 
 // What the clients of one user have.

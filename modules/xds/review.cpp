@@ -1,4 +1,4 @@
-// Tested by: tests/modules/xds/stream_test.cpp
+// Tested by: tests/system/xds_test.py
 #include "modules/xds/review.hpp"
 
 #include "agent/base/model/field_json.hpp"
@@ -15,17 +15,27 @@ constexpr std::chrono::seconds reported_after{1};
 // The reports share a znode with those of the sinks. Drains do not wait for what is left out.
 constexpr std::size_t reported_bytes_max = 256U << 10U;
 constexpr std::size_t report_overhead_bytes = 100;
-constexpr std::size_t named_clients_max = 8;    // in `roster status`
-constexpr std::int64_t no_version = INT64_MAX;  // of a split that a stream has not accepted
+constexpr std::size_t unknown_services_max = 8;  // of a client
+constexpr std::size_t named_clients_max = 8;     // in `roster status`
+constexpr std::int64_t no_version = INT64_MAX;   // of a split that a stream has not accepted
+
+// Readers take a name with a star for a pattern.
+bool is_reportable(const std::string& service) {
+    return !service.ends_with('*') && sinks::follows({service}, service) &&
+           coord::printable(valid_utf8(service)) == service;
+}
 
 // What some streams have accepted.
 struct Progress {
     std::set<std::string> services;
+    std::set<std::string> unknown;         // services that nobody has registered
     std::map<std::string, bool> released;  // by instance_name()
     std::map<std::string, std::int64_t> splits;
 
     void add(const std::string& service, const EndpointList& list, Revision accepted) {
-        services.insert(service);
+        if (!is_reportable(service)) return;
+        (list.is_registered ? services : unknown).insert(service);
+        if (unknown.size() > unknown_services_max) unknown.erase(std::prev(unknown.end()));
         for (const auto& [instance, since] : list.left)
             released.try_emplace(instance, true).first->second &= since <= accepted;
         if (list.split_since > accepted)
@@ -54,17 +64,37 @@ bool is_behind(const Stream& stream) {
 sinks::SinkReport make_report(const Progress& progress, std::size_t& room) {
     // With `spans_sites`, a mistyped name causes no alert of a missing service.
     sinks::SinkReport report{.services = {}, .spans_sites = true, .splits = progress.splits};
-    for (const auto& service : progress.services) {
-        const bool is_literal =
-            !service.ends_with('*') && coord::printable(valid_utf8(service)) == service;
-        const auto bytes = 2 * service.size() + 3;  // in JSON, at most
-        if (!is_literal || bytes > room) continue;
-        room -= bytes;
-        report.services.push_back(service);
+    for (const auto* services : {&progress.services, &progress.unknown}) {
+        for (const auto& service : *services) {
+            const auto bytes = 2 * service.size() + 3;  // in JSON, at most
+            if (bytes > room) continue;
+            room -= bytes;
+            report.services.push_back(service);
+        }
     }
     for (const auto& [instance, is_released] : progress.released)
         if (is_released) report.released.insert(instance);
     return report;
+}
+
+using Groups = std::map<std::pair<std::string, std::string>, Progress>;  // by client and lapse
+
+// The clients with few services come first, so that a greedy one cannot push them out.
+sinks::HostReport make_reports(const Groups& groups) {
+    std::multimap<std::size_t, const Groups::value_type*> by_size;
+    for (const auto& group : groups) by_size.emplace(group.second.services.size(), &group);
+    sinks::HostReport reports;
+    auto room = reported_bytes_max;
+    for (const auto& [size, group] : by_size) {
+        const auto& [client, lapse] = group->first;
+        room -= std::min(room, 2 * (client.size() + lapse.size()) + report_overhead_bytes);
+        auto report = make_report(group->second, room);
+        report.client = client;
+        report.lapse = lapse;
+        if (!report.services.empty())
+            reports["xDS, " + client + (lapse.empty() ? "" : ", ") + lapse] = std::move(report);
+    }
+    return reports;
 }
 
 }  // namespace
@@ -75,8 +105,8 @@ Review review_streams(const std::set<Stream*>& streams, Time now, std::optional<
             next = std::min(next.value_or(Time::max()), *since + wait);
         return since && now >= *since + wait;
     };
-    std::map<std::pair<std::string, std::string>, Progress> groups;  // by client and lapse
-    std::map<std::string, std::string> complaints;                   // by client
+    Groups groups;
+    std::map<std::string, std::string> complaints;  // by client
     for (const auto* const stream : streams) {
         const auto& client = stream->client().name;
         const auto rejection = stream->rejection();
@@ -92,18 +122,7 @@ Review review_streams(const std::set<Stream*>& streams, Time now, std::optional<
             is_behind(*stream))
             groups[{client, lapse}].add(*stream);
     }
-    Review review;
-    auto room = reported_bytes_max;
-    for (const auto& [key, progress] : groups) {
-        const auto& [client, lapse] = key;
-        room -= std::min(room, 2 * (client.size() + lapse.size()) + report_overhead_bytes);
-        auto report = make_report(progress, room);
-        report.client = client;
-        report.lapse = lapse;
-        if (!report.services.empty())
-            review.reports["xDS, " + client + (lapse.empty() ? "" : ", ") + lapse] =
-                std::move(report);
-    }
+    Review review{make_reports(groups)};
     for (const auto& [client, complaint] : complaints)
         if (review.problems.size() < named_clients_max)
             review.problems.push_back({.name = "xds_client_behind",

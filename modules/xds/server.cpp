@@ -12,6 +12,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 #include <utility>
@@ -87,7 +88,7 @@ private:
     std::set<std::string> changed_;     // services with subscribers
     std::optional<Clusters> clusters_;  // only while a stream wants all
     bool may_clusters_differ_ = false;
-    const catalog::NameList* directory_ = nullptr;  // only to see that it is replaced
+    std::array<const catalog::NameList*, 2> directories_{};  // only to see that one is replaced
     Review reported_;
     coord::Loop pushing_{io_, "xds push", {.pace = push_pace}, [this] { push(); }};
     coord::Loop reviewing_{io_,
@@ -119,6 +120,7 @@ coord::Task<void> Server::begin(std::shared_ptr<Peer> peer) {
     while (!api_.catalog.synced()) co_await catalog_known_.wait(Time::max());
     co_await api_.catalog.await_connection();
     peer->who = co_await api_.gate.complete(peer->who);
+    if (*options_.is_stopping) co_return;
     auto& client = peer->client;
     client.name = peer->who->describe();
     peer->connection->start(
@@ -180,14 +182,15 @@ coord::Task<void> Server::renew_rights() {
 void Server::on_catalog_changed(const http::Touched& touched) {
     if (peers_.empty()) return clusters_.reset();
     catalog_known_.notify();
-    const auto* const directory = api_.catalog.directory();
+    const std::array directories{api_.catalog.directory(), api_.catalog.remote_directory()};
     const bool is_all = touched.restored || touched.all_services;
-    if (std::exchange(directory_, directory) != directory || is_all) may_clusters_differ_ = true;
+    if (std::exchange(directories_, directories) != directories || is_all)
+        may_clusters_differ_ = true;
     if (is_all)
         for (auto& service : lists_.services()) changed_.insert(std::move(service));
     const auto prefix = http::service_key("");
     for (const auto& key : touched.keys) {
-        if (key == http::services_key || key == http::whole_services_key)
+        if (key == http::services_key || key == http::whole_services_key || key == http::sites_key)
             may_clusters_differ_ = true;
         if (key.starts_with(prefix) && lists_.has(key.substr(prefix.size())))
             changed_.insert(key.substr(prefix.size()));
@@ -201,6 +204,7 @@ const Clusters& Server::find_clusters() {
 }
 
 void Server::push() {
+    if (*options_.is_stopping) return;
     for (const auto& service : std::exchange(changed_, {})) lists_.refresh(service);
     reviewing_.wake();
     if (!std::exchange(may_clusters_differ_, false) || !clusters_) return;

@@ -8,6 +8,7 @@
 #include "http/server/module_server.hpp"
 #include "modules/xds/review.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -16,6 +17,9 @@ namespace agent::xds {
 
 struct ServerOptions {
     std::shared_ptr<Counters> counters;
+    // An agent that leaves takes its host's instances out, and could not tell the clients of their return.
+    // So they keep the lists that they had before.
+    std::shared_ptr<const std::atomic<bool>> is_stopping;
     std::function<void(Review)> report;  // called on the http thread
     std::chrono::milliseconds keep;      // catalog.keep
 };

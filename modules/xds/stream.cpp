@@ -20,8 +20,11 @@ Revision read_nonce(std::string_view text) {
     return number;
 }
 
-GrpcStatus refuse_for(const Lease& lease) {
-    return {GrpcStatus::Code::resource_exhausted, lease.describe()};
+std::size_t weigh_names(const std::vector<std::string_view>& names) {
+    constexpr std::size_t bytes_of_one = 100;
+    std::size_t count = 0;
+    for (const auto name : names) count += 1 + name.size() / bytes_of_one;
+    return count;
 }
 
 }  // namespace
@@ -31,7 +34,6 @@ Stream::Stream(StreamContext& context, const Client& client, std::function<void(
       client_(client),
       wake_(std::move(wake)),
       on_list_changed_([this] { make_due(state(ResourceType::endpoints)); }),
-      variants_(client.account, Use::variants),
       states_{State(client.account), State(client.account), State(client.account)},
       began_at_(context.now()) {
     context_.streams.insert(this);
@@ -60,6 +62,7 @@ std::optional<GrpcStatus> Stream::receive(std::string_view message) {
 void Stream::take_answer(State& of_type, const DiscoveryRequest& request) {
     const auto number = read_nonce(request.nonce);
     if (number == 0 || number > of_type.sent || number <= of_type.accepted) return;
+    if (!request.error && request.version != request.nonce) return;
     of_type.silent_since.reset();
     if (number < of_type.sent || of_type.is_due) of_type.silent_since = context_.now();
     if (request.error) {
@@ -69,7 +72,6 @@ void Stream::take_answer(State& of_type, const DiscoveryRequest& request) {
         of_type.resent = 0;
         return;
     }
-    if (request.version != request.nonce) return;
     if (of_type.rejection && (of_type.resent == 0 || number < of_type.resent)) return;
     of_type.rejection.reset();
     of_type.accepted = number;
@@ -80,7 +82,8 @@ std::optional<GrpcStatus> Stream::take_names(State& of_type, const DiscoveryRequ
     const auto& names = request.names;
     if (std::ranges::any_of(names, [](auto name) { return name.size() > name_bytes_max; }))
         return GrpcStatus{GrpcStatus::Code::invalid_argument, "A name exceeds 1,024 bytes"};
-    if (!of_type.names.resize(names.size())) return refuse_for(of_type.names);
+    if (!of_type.names.resize(weigh_names(names)))
+        return GrpcStatus{GrpcStatus::Code::resource_exhausted, of_type.names.describe()};
     const bool is_first = !std::exchange(of_type.was_asked, true);
     const bool is_continued = is_first && !request.version.empty();
     if (is_continued) began_at_.reset();
@@ -88,7 +91,10 @@ std::optional<GrpcStatus> Stream::take_names(State& of_type, const DiscoveryRequ
     const bool had_names = !resources.empty();
     std::erase_if(resources,
                   [&](const auto& one) { return !std::ranges::binary_search(names, one.first); });
-    if (request.type == ResourceType::endpoints) return subscribe(request, is_continued);
+    if (request.type == ResourceType::endpoints) {
+        subscribe(request, is_continued);
+        return std::nullopt;
+    }
     const bool wants_all = std::ranges::binary_search(names, "*") ||
                            (names.empty() && !had_names && (is_first || of_type.wants_all));
     const bool had_all = std::exchange(of_type.wants_all, wants_all);
@@ -99,29 +105,25 @@ std::optional<GrpcStatus> Stream::take_names(State& of_type, const DiscoveryRequ
     return std::nullopt;
 }
 
-std::optional<GrpcStatus> Stream::subscribe(const DiscoveryRequest& request, bool is_continued) {
+void Stream::subscribe(const DiscoveryRequest& request, bool is_continued) {
     auto& resources = state(ResourceType::endpoints).resources;
-    std::vector<Resource*> added;
     for (const auto name : request.names) {
         if (resources.contains(name)) continue;
-        added.push_back(&resources[std::string(name)]);
-        added.back()->target = parse_target(name, context_.domain);
+        auto& resource = resources[std::string(name)];
+        resource.target = parse_target(name, context_.domain);
+        admit(resource);
+        if (!is_continued) resource.asked_at = context_.lists.next_revision();
     }
-    const auto variants = std::ranges::count_if(
-        resources, [](const auto& one) { return !one.second.target.is_plain(); });
-    if (!variants_.resize(static_cast<std::size_t>(variants))) return refuse_for(variants_);
-    for (auto* const resource : added) {
-        admit(*resource);
-        if (!is_continued) resource->asked_at = context_.lists.next_revision();
-    }
-    return std::nullopt;
 }
 
 void Stream::admit(Resource& resource) {
     resource.refusal = client_.admit(resource.target.service);
+    if (resource.refusal.empty())
+        resource.refusal = context_.lists.refuse(resource.target, client_.account);
     resource.sent = 0;
     if (resource.refusal.empty())
-        resource.subscription.emplace(context_.lists, resource.target, on_list_changed_);
+        resource.subscription.emplace(
+            context_.lists, resource.target, client_.account, on_list_changed_);
     else
         resource.subscription.reset();
     if (!resource.subscription || resource.subscription->list().revision != 0) on_list_changed_();
@@ -199,6 +201,7 @@ bool Stream::write_endpoints(ResponseWriter& response, Revision number) {
             response.add_endpoints(name, encode_failure(resource.refusal));
         resource.sent = number;
         has_any = true;
+        if (response.size() > response_bytes_max) break;  // The session ends the call.
     }
     return has_any;
 }

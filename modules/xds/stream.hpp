@@ -68,7 +68,7 @@ class Stream final : public Call {
 public:
     struct Resource {
         Target target;
-        std::optional<EndpointLists::Subscription> subscription = {};  // none: it is forbidden
+        std::optional<EndpointLists::Subscription> subscription = {};  // none: it is refused
         std::string refusal = {};
         Revision sent = 0;  // the response that has had it last
         // The client has had no earlier list. 0: it may have one from an earlier stream.
@@ -124,7 +124,7 @@ private:
     }
     void take_answer(State& of_type, const DiscoveryRequest& request);
     std::optional<GrpcStatus> take_names(State& of_type, const DiscoveryRequest& request);
-    std::optional<GrpcStatus> subscribe(const DiscoveryRequest& request, bool is_continued);
+    void subscribe(const DiscoveryRequest& request, bool is_continued);
     void admit(Resource& resource);
     void make_due(State& of_type);
     void write_clusters(ResponseWriter& response);
@@ -134,7 +134,6 @@ private:
     const Client& client_;
     std::function<void()> wake_;
     const std::function<void()> on_list_changed_;
-    Lease variants_;
     std::array<State, resource_type_count> states_;
     std::optional<Time> began_at_;
 };

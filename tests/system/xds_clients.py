@@ -199,7 +199,9 @@ class Stream(contextlib.AbstractContextManager):
         self.socket.sendall(len(payload).to_bytes(3) + struct.pack("!BBI", kind, flags, stream) + payload)
 
     def send(self, message):
-        self.write(0, 0, 1, struct.pack("!BI", 0, len(message)) + message)
+        data = struct.pack("!BI", 0, len(message)) + message
+        for at in range(0, len(data), 16384):
+            self.write(0, 0, 1, data[at:at + 16384])
 
     def take(self):
         """Reads once. Returns the next message if it is complete."""

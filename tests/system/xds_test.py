@@ -235,6 +235,11 @@ class Lists(Case):
             self.assertEqual(len(later.receive()["later"]), 1)
             self.assertEqual(list(clusters.receive()), ["later", "web"])
 
+            with FakeSites(self.agent, west=5) as sites:
+                sites.put("west", "far", "192.0.2.9")
+                sites.add_rule("far")
+                self.assertEqual(list(clusters.receive()), ["far", "later", "web"])
+
     def test_without_the_core_a_host_corrects_its_own_instances(self):
         near = self.start("near", connect=self.agent.coord)
         self.register("own", 1001, Address="192.0.2.1", agent=near)
@@ -245,6 +250,16 @@ class Lists(Case):
             self.agent.kill()
             near.request("PUT", "/v1/roster/drain/own")
             self.assertEqual([one.port for one in stream.receive()["web"]], [1002])
+
+    def test_an_agent_that_leaves_does_not_take_its_instances_from_its_own_clients(self):
+        near = self.start("near", "leave_on_terminate = true", self.agent.coord)
+        self.register("own", 1001, Address="192.0.2.1", agent=near)
+        wait_until("it is known", lambda: self.ports("web") == self.ports("web", near) == [1001])
+        with Stream(near.xds, ["web"]) as stream:
+            stream.receive()
+            near.terminate()
+            self.assertRaisesRegex(AssertionError, "closed", stream.receive)
+        wait_until("other hosts have dropped it", lambda: self.ports("web") != [1001])
 
     def test_nothing_is_sent_before_the_catalog_is_known(self):
         self.register("a", 1001, Address="192.0.2.1")
@@ -298,6 +313,10 @@ class Drains(Case):
         self.stream.__exit__()
         self.await_progress("3", "done")
 
+    def test_a_silent_client_does_not_fail_a_drain_that_also_waits_for_connections(self):
+        self.register("local", self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1])
+        self.assertIn("xDS client of user", self.roster("drain", "local", "--connections", "--wait", "5s").stderr)
+
     def test_a_client_that_rejects_a_list_is_named_and_not_awaited(self):
         self.agent.put("/v1/roster/drain/1")
         self.stream.receive()
@@ -336,7 +355,6 @@ class Misuse(Case):
         self.assertEqual(self.status_of(request(ENDPOINTS, ["w" * 1025])), "INVALID_ARGUMENT")
         self.assertEqual(self.status_of(bytes(3 << 20)), "RESOURCE_EXHAUSTED")
         self.assertEqual(self.status_of(request(CLUSTERS, map(str, range(100_001)))), "RESOURCE_EXHAUSTED")
-        self.assertEqual(self.status_of(request(ENDPOINTS, (f"{tag}.web" for tag in range(4097)))), "RESOURCE_EXHAUSTED")
         wait_until("status has a notice", lambda: self.problems() == {"xds_client_refused": "Notices"})
 
     def test_other_protocols_are_closed(self):
@@ -347,7 +365,7 @@ class Misuse(Case):
             self.assertLess(len(client.makefile("rb").read()), 100)
 
     def test_a_client_that_does_not_read_holds_up_nobody_and_gets_the_newest_list_later(self):
-        names = [f"web:{port}" for port in range(1, 1000)]  # Each response has more than 100 kB.
+        names = [f"web:{'0' * zeros}1" for zeros in range(300)]  # Each response has about 80 kB.
         self.register("a", 1, Address="192.0.2.1")
         with Stream(self.agent.xds, names) as deaf, Stream(self.agent.xds, ["web"], window=0), Stream(self.agent.xds, ["web"]) as prompt:
             prompt.receive()

@@ -70,7 +70,7 @@ OpenConnections read_open_connections(const JsonReader& reply) {
     });
     open.node = reply.text("Node");
     const auto waits = read_texts(reply, "Waits");
-    open.gets_clients = !waits.empty();
+    open.gets_clients = !waits.empty() && !reply.flag("OnlyClients");  // Those have had their time.
     if (open.gets_clients) open.why = "new clients may come from: " + waits.front();
     return open;
 }

@@ -55,7 +55,11 @@ std::string encode(const HostReport& report) {
         if (sink.spans_sites) report_of_sink["spansSites"] = true;
         if (!sink.ignores_splits.empty()) report_of_sink["ignoresSplits"] = sink.ignores_splits;
         if (!sink.client.empty()) report_of_sink["client"] = sink.client;
-        if (!sink.lapse.empty()) report_of_sink["lapse"] = sink.lapse;
+        if (!sink.lapse.empty()) {  // Release 0.5.0 would wait for a sink with services.
+            report_of_sink["lapse"] = sink.lapse;
+            report_of_sink["lapsedServices"] = json::value_from(sink.services);
+            report_of_sink["services"] = json::array();
+        }
         json::object splits;
         for (const auto& [service, version] : sink.splits) {
             bytes += service.size() + version_bytes_max;
@@ -77,7 +81,7 @@ Parsed<HostReport> decode_host_report(std::string_view text) {
         for (const auto& [name, sink] : value.get_object()) {
             const JsonReader in(sink, error);
             const auto released = read_texts(in, "released");
-            report[name] = {read_texts(in, "services"),
+            report[name] = {read_texts(in, in.has("lapse") ? "lapsedServices" : "services"),
                             {released.begin(), released.end()},
                             in.flag("spansSites"),
                             in.get<decltype(SinkReport::splits)>("splits"),

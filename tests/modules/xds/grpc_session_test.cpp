@@ -79,7 +79,9 @@ TEST_F(GrpcSessionTest, a_call_is_asked_for_a_message_only_when_the_last_one_is_
 }
 
 TEST_F(GrpcSessionTest, unsent_and_unfinished_messages_count_against_the_limit_until_a_reset) {
-    message_bytes = user_limits.back() - 1;
+    Lease others(account, Use::bytes);
+    ASSERT_TRUE(others.resize(user_limits.back() - 100'000));
+    message_bytes = 100'000;
     open(1);
     message_bytes = 100;
     open(3);
@@ -91,6 +93,7 @@ TEST_F(GrpcSessionTest, unsent_and_unfinished_messages_count_against_the_limit_u
     EXPECT_THAT(refusals, testing::SizeIs(2));
 
     for (const std::size_t stream : {1U, 3U, 5U}) feed(http2_frame(3, 0, stream, big_endian(8, 4)));
+    ASSERT_TRUE(others.resize(0));
     EXPECT_EQ(*account.own, Amounts());
 }
 

@@ -33,18 +33,23 @@ protected:
             instances.push_back({.node = host, .port = port, .draining = port <= count});
         scene.set(service, instances);
     }
-    void ask(const ResourceNames& names,
-             const std::string& version = "",
-             const std::string& answered = "",
-             bool rejects = false) {
+    [[nodiscard]] std::string encode_request(const ResourceNames& names,
+                                             const std::string& version,
+                                             const std::string& answered = "") const {
         std::string message;
         protozero::pbf_writer out(message);
         out.add_string(1, version);
         for (const auto& name : names) out.add_string(3, name);
         out.add_string(4, url);
         out.add_string(5, answered);
-        if (rejects) out.add_string(6, "\x12\2no");
-        EXPECT_FALSE(stream.receive(message));
+        return message;
+    }
+    void ask(const ResourceNames& names,
+             const std::string& version = "",
+             const std::string& answered = "",
+             bool rejects = false) {
+        const auto* const rejection = rejects ? "\x32\4\x12\2no" : "";
+        EXPECT_FALSE(stream.receive(encode_request(names, version, answered) + rejection));
     }
     // Returns the names in the next response; none if there is no response.
     ResourceNames take() {
@@ -196,12 +201,56 @@ TEST_F(XdsStream, a_rejection_lasts_until_all_lists_are_accepted) {
     EXPECT_EQ(report().released.size(), 3U);
 }
 
-TEST_F(XdsStream, the_report_of_many_long_names_fits_into_a_znode) {
-    ResourceNames names;
-    for (int i = 0; i < 2'000; ++i) names.push_back(std::string(1'000, '"') + std::to_string(i));
-    follow(names);
+TEST_F(XdsStream, a_nonce_with_another_version_is_no_acknowledgement) {
+    follow({"web"});
+    set_drained("web", 1);
+    take();
+    ask({"web"}, "other", nonce);
+    scene.now += 15s;
 
-    EXPECT_LT(encode(scene.review().reports).size(), std::size_t{300} << 10U);
+    EXPECT_NE(report().lapse, "");
+}
+
+TEST_F(XdsStream, a_client_with_many_names_leaves_room_for_others_in_the_report) {
+    ResourceNames names;
+    for (int i = 0; i < 2'000; ++i) {
+        names.push_back(std::string(200, '"') + std::to_string(i));
+        set_drained(names.back(), 0);
+    }
+    follow(names);
+    auto other = scene.client;
+    other.name = "user zoe";
+    Stream modest(scene.context, other, [] {});
+    ASSERT_FALSE(modest.receive(encode_request({"web"}, "1")));
+
+    const auto reports = scene.review().reports;
+    EXPECT_LT(encode(reports).size(), std::size_t{300} << 10U);
+    EXPECT_THAT(reports.rbegin()->second.services, ElementsAre("web"));
+}
+
+TEST_F(XdsStream, only_so_many_names_get_a_list_of_their_own) {
+    constexpr auto limit = user_limits[static_cast<std::size_t>(Use::variants)];
+    ResourceNames names{"web", "WEB:1"};
+    for (std::size_t port = 1; port <= limit + 1; ++port)
+        names.push_back("web:" + std::to_string(port));
+    ask(names);
+
+    EXPECT_EQ(take().size(), names.size());
+    const auto is_refused = [](const auto& one) { return !one.second.subscription; };
+    EXPECT_EQ(std::ranges::count_if(stream.endpoints(), is_refused), 1);
+}
+
+TEST_F(XdsStream, stops_writing_a_response_that_is_too_large) {
+    std::vector<support::Instance> instances;
+    for (std::uint16_t port = 1; port <= 2'000; ++port)
+        instances.push_back({.node = host, .port = port});
+    scene.set("web", instances);
+    ResourceNames spellings;
+    for (std::size_t zeros = 0; zeros < 1'000; ++zeros)
+        spellings.push_back("web:" + std::string(zeros, '0') + "1");
+    ask(spellings);
+
+    EXPECT_LT(stream.next_message().value_or("").size(), response_bytes_max + 100'000);
 }
 
 }  // namespace
