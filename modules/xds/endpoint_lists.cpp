@@ -120,7 +120,7 @@ void EndpointLists::refresh(const Target& target, Entry& entry) {
     }
     auto& list = entry.list;
     auto endpoints = list_endpoints(desired);
-    auto encoded = !endpoints.empty() ? encode_endpoints(std::move(endpoints), list.localities)
+    auto encoded = !endpoints.empty()       ? encode_endpoints(std::move(endpoints))
                    : found->failure.empty() ? encode_failure(explain_empty_list(target, desired))
                                             : encode_failure(found->failure);
     const bool has_changed = encoded != list.encoded;

@@ -13,7 +13,6 @@
 #include "modules/xds/quota.hpp"
 #include "modules/xds/target.hpp"
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -30,7 +29,6 @@ using Revision = std::uint64_t;
 struct EndpointList {
     Revision revision = 0;  // of `encoded`; 0: the service is not known yet, so nothing is sent
     std::string encoded;
-    std::size_t localities = 0;  // see encode_endpoints()
     bool is_registered = false;
     bool has_this_site = true;  // Otherwise no drain or split waits for it.
     // What a drain or a split waits for, with the revision that a client needs for it:

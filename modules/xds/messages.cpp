@@ -75,10 +75,11 @@ std::string encode_cluster(std::string_view name) {
     return field(1, name) + field(2, type_eds) + field(3, field(1, from_ads));
 }
 
-std::string encode_locality(const std::string& name,
-                            std::uint32_t priority,
+std::string encode_locality(std::uint32_t priority,
+                            std::size_t rank,
                             std::span<const sinks::DesiredInstance> endpoints) {
     constexpr std::uint32_t healthy = 1;
+    const auto name = (priority == 0 ? "" : "backup ") + std::to_string(rank);
     auto locality = field(1, field(3, name)) + field(5, priority);
     std::uint32_t sum = 0;
     for (const auto& one : endpoints) {
@@ -86,7 +87,7 @@ std::string encode_locality(const std::string& name,
         locality += field(2, field(1, address) + field(2, healthy) + field(4, wrapped(one.weight)));
         sum += one.weight;
     }
-    return field(2, locality + field(3, wrapped(std::max(sum, 1U))));
+    return field(2, locality + field(3, wrapped(sum)));
 }
 
 }  // namespace
@@ -151,9 +152,7 @@ void ResponseWriter::add_endpoints(std::string_view name, std::string_view list)
 
 // gRPC honours only the weights of localities, and Envoy only those of endpoints. So each locality has
 // the endpoints of one weight. Its name is its rank, because gRPC connects again if a name changes.
-// Some clients keep the connections of a locality that has disappeared, so it stays without endpoints.
-std::string encode_endpoints(std::vector<sinks::DesiredInstance> endpoints,
-                             std::size_t& localities) {
+std::string encode_endpoints(std::vector<sinks::DesiredInstance> endpoints) {
     std::erase_if(endpoints, [](const auto& one) { return one.draining; });
     const auto order_of = [](const auto& one) { return std::pair(one.backup, -one.weight); };
     std::ranges::stable_sort(endpoints, {}, order_of);
@@ -163,13 +162,9 @@ std::string encode_endpoints(std::vector<sinks::DesiredInstance> endpoints,
     for (auto first = endpoints.begin(); first != endpoints.end();) {
         const auto end = std::ranges::upper_bound(endpoints, order_of(*first), {}, order_of);
         const std::uint32_t priority = first->backup ? 1 : 0;
-        const auto name = (first->backup ? "backup " : "") + std::to_string(counts.at(priority)++);
-        list += encode_locality(name, priority, {first, end});
+        list += encode_locality(priority, counts.at(priority)++, {first, end});
         first = end;
     }
-    localities = std::max(localities, counts[0]);
-    for (auto rank = counts[0]; rank < localities; ++rank)
-        list += encode_locality(std::to_string(rank), 0, {});
     return list;
 }
 
@@ -180,7 +175,7 @@ std::string encode_failure(std::string_view why) {
     nobody.address = "127.0.0.1";
     nobody.port = 1;
     const auto drop_all = field(1, valid_utf8(why)) + field(2, field(1, 100U));
-    return encode_locality("0", 0, {&nobody, 1}) + field(4, field(2, drop_all));
+    return encode_locality(0, 0, {&nobody, 1}) + field(4, field(2, drop_all));
 }
 
 }  // namespace agent::xds

@@ -54,9 +54,8 @@ private:
     std::string message_;
 };
 
-// `endpoints` come from list_endpoints(). `localities` is the most that this list has had.
-std::string encode_endpoints(std::vector<sinks::DesiredInstance> endpoints,
-                             std::size_t& localities);
+// `endpoints` come from list_endpoints().
+std::string encode_endpoints(std::vector<sinks::DesiredInstance> endpoints);
 // Makes every call fail at once, with this text.
 std::string encode_failure(std::string_view why);
 

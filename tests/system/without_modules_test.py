@@ -29,6 +29,7 @@ class WithoutModules(unittest.TestCase):
                 ("containers", "[containers]\nsocket = '/run/none.sock'", {}),
                 ("kubernetes", "[kubernetes]\nservice_account = true", {}),
                 ("kubernetes", "", {"ROSTER_KUBERNETES_NAME": "east"}),
+                ("xds", "[xds]\nlisten = []", {}),
                 ("consul_move", "[consul]\nurl = 'http://127.0.0.1:1'", {}),
                 ("fleet", "[[command]]\nname = 'a'\nrun = ['/bin/true']", {}),
                 ("fleet", "[[files]]\nset = 'a'", {}),

@@ -127,7 +127,7 @@ class GrpcFollows(Follows):
         client.await_answers("second")
         self.assertEqual([failure for failure in client.failures() if "DEADLINE" in failure.upper()], [])
 
-    def test_it_uses_a_stand_by_as_soon_as_the_others_refuse(self):
+    def test_it_uses_a_stand_by_only_while_the_others_refuse(self):
         first = self.enterContext(Server("first"))
         self.register("first", first.port, Check={"TTL": "1h", "Status": "passing"})
         self.serve("spare", Meta={"dns-priority": "2"})
@@ -139,6 +139,10 @@ class GrpcFollows(Follows):
         first.stop()
 
         client.await_answers("spare")
+
+        self.agent.process.send_signal(signal.SIGCONT)
+        self.serve("second")
+        client.await_answers("second")
 
 
 class DebiansPython(GrpcFollows, Case):

@@ -32,18 +32,14 @@ std::vector<std::string> list_localities(const std::string& list) {
     return all;
 }
 
-TEST(XdsMessages, a_locality_has_the_endpoints_of_one_weight_and_stays_when_they_go) {
+TEST(XdsMessages, a_locality_has_the_endpoints_of_one_weight) {
     std::vector<sinks::DesiredInstance> endpoints(5);
     endpoints[1].weight = endpoints[2].weight = 9;
     endpoints[3].backup = true;
     endpoints[4].draining = true;
-    std::size_t localities = 0;
 
-    EXPECT_THAT(list_localities(encode_endpoints(endpoints, localities)),
+    EXPECT_THAT(list_localities(encode_endpoints(endpoints)),
                 testing::ElementsAre("0/18/2", "0/1/1", "1/1/1"));
-    endpoints.resize(1);
-    EXPECT_THAT(list_localities(encode_endpoints(endpoints, localities)),
-                testing::ElementsAre("0/1/1", "0/1/0"));
 }
 
 TEST(XdsMessages, a_request_has_each_name_once_and_may_have_unknown_fields) {
