@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Shows how gRPC clients follow a service by xDS and by DNS, and what 1,000 streams cost.
 
-usage: tests/bench/xds_bench.py [clients] [streams] [--kinds KIND,…] [--build build/release]
+usage: tests/bench/xds_bench.py [clients] [streams] [--kinds KIND,…] [--events EVENT,…] [--build build/release]
 
 clients  Five hosts in one subnet (tests/system/client_hosts.py), with default settings. All clients run on the first at the same time,
          each with a channel for `xds:///web` and one for `dns:///`. They call every 5 ms, with a deadline of half a second. Envoy's
@@ -15,6 +15,7 @@ import argparse
 import contextlib
 import os
 import pathlib
+import random
 import re
 import resource
 import selectors
@@ -28,6 +29,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 parser = argparse.ArgumentParser(description=__doc__, usage=argparse.SUPPRESS, formatter_class=argparse.RawTextHelpFormatter)
 parser.add_argument("parts", nargs="*", metavar="PART", default=["clients", "streams"])
 parser.add_argument("--kinds", type=lambda text: text.split(","), help="debian,python,go,java,node,envoy")
+parser.add_argument("--events", type=lambda text: text.split(","), help="new_instance,drain,rolling,power_loss,canary")
 parser.add_argument("--build", type=pathlib.Path, default=HERE.parents[1] / "build/release")
 parser.add_argument("--watch", type=int, default=40, help="seconds for which the clients get to follow an event")
 OPTIONS = parser.parse_args()
@@ -113,16 +115,17 @@ def rolling(scene: Scene) -> dict[Way, str]:
 
 
 def power_loss(scene: Scene) -> dict[Way, str]:
-    """The time until the last failed call began. The host is the one that most clients of DNS use."""
+    """The time until the last failed call has ended. The host is the one that most clients of DNS use."""
     used = [client.calls()[-1].answer for (_, scheme), client in scene.clients.items() if scheme == "dns"]
     host = max(scene.site.others[:2], key=lambda one: used.count(one.name))
 
     def judge(calls: list[Call]) -> str:
-        failed = [call.begin for call in calls if call.has_failed]
+        failed = [call.begin + DEADLINE_MS for call in calls if call.has_failed]
         return "not its host" if not failed else f"not in {OPTIONS.watch} s" if calls[-1].has_failed else f"{(failed[-1] - begin) / 1000:.1f} s"
 
+    time.sleep(random.uniform(0, 2))  # The result depends on when the host has last spoken.
+    begin = now()
     with scene.site.unplugged(host):
-        begin = now()
         time.sleep(OPTIONS.watch)
         return scene.report(begin, judge)
 
@@ -151,11 +154,11 @@ def running_scene(ways: list[Way]) -> Iterator[Scene]:
 def print_clients(kinds: list[str]) -> None:
     ways = [(kind, scheme) for scheme in TARGETS for kind in kinds if (kind, scheme) != ("envoy", "dns")]
     columns = []
-    for title, event in EVENTS.items():
+    events = {title: event for title, event in EVENTS.items() if not OPTIONS.events or event.__name__ in OPTIONS.events}
+    for event in events.values():
         with running_scene(ways) as scene:
             columns.append(event(scene))
-        print(title, columns[-1], file=sys.stderr)
-    print(f"\n| client | target | {' | '.join(EVENTS)} |\n{'|---' * (len(EVENTS) + 2)}|")
+    print(f"\n| client | target | {' | '.join(events)} |\n{'|---' * (len(events) + 2)}|")
     for way in ways:
         print(f"| {KINDS[way[0]]} | `{way[1]}` | {' | '.join(column[way] for column in columns)} |")
 

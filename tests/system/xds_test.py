@@ -102,7 +102,7 @@ class Follows:
         self.roster("split", "web", "--end")
         client.await_answers("old", "new")
 
-        near.terminate()
+        self.assertEqual(near.terminate(), 0)
         self.assertEqual(client.next_calls(40).keys(), {"old", "new"})
         near.start()
         wait_until("it has come back", self.subscribers, 30)
@@ -261,7 +261,7 @@ class Lists(Case):
         wait_until("it is known", lambda: self.ports("web") == self.ports("web", near) == [1001])
         with Stream(near.xds, ["web"]) as stream:
             stream.receive()
-            near.terminate()
+            self.assertEqual(near.terminate(), 0)
             self.assertRaisesRegex(AssertionError, "closed", stream.receive)
         wait_until("other hosts have dropped it", lambda: self.ports("web") != [1001])
 
