@@ -16,11 +16,14 @@ RawReply ask(const AgentFace& face, const std::string& version = "") {
         "POST", path, R"({"version_info":")" + version + R"(","resource_names":["web"]})");
 }
 
+// "web-1" has the address 10.0.0.4, and any other id the next one.
 void add_service(const AgentFace& face, const std::string& id) {
-    ASSERT_EQ(face.put("/v1/agent/service/register",
-                       R"({"Name":"web","Port":80,"Address":"10.0.0.4","ID":")" + id + "\"}")
-                  .status,
-              200);
+    const std::string address = id == "web-1" ? "10.0.0.4" : "10.0.0.5";
+    ASSERT_EQ(
+        face.put("/v1/agent/service/register",
+                 R"({"Name":"web","Port":80,"Address":")" + address + R"(","ID":")" + id + "\"}")
+            .status,
+        200);
 }
 
 TEST(EnvoyApi, answers_with_the_endpoints_of_a_cluster) {
