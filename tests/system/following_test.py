@@ -156,7 +156,8 @@ class SameAnswers(Cluster):
         wait_until("all know all hosts", lambda: all(len(agent.get("/v1/catalog/nodes").json()) == 4 for agent in (full, sparing)))
         wait_until("there is a master", lambda: all(agent.get("/v1/roster/overview").json()["Core"]["Servers"] for agent in (full, sparing)))
         # These tell about the agent that is asked, or about the time.
-        own = re.compile(r"/metrics|/v1/agent/(?!members)|/v1/roster/(cluster|core|events|excerpt|hosts|journal|page/(changes|pulse))|/v1/snapshot|/v1/status")
+        own = re.compile(r"/metrics|/v1/agent/(?!members)|/v1/roster/(clients|cluster|core|events|excerpt|hosts|journal|page/(changes|pulse))"
+                         r"|/v1/snapshot|/v1/status")
         sources = [ROOT / "http/routes.cpp", *sorted(ROOT.glob("modules/**/*.cpp"))]
         patterns = re.findall(r'\{\.pattern = "([^"]+)",\s*\.get', "".join(path.read_text() for path in sources))
         paths = [pattern + end for pattern in patterns if not own.match(pattern) for end in (("web", "server") if pattern.endswith("/") else ("",))]
