@@ -63,7 +63,7 @@ void CatalogSource::ask_for_due() {
     if (next != Time::max()) loop_.wake_at(next);
 }
 
-// The question is repeated, because the agent gives up a service that nobody has asked for in a long time.
+// The question is repeated, because the agent gives up a service that no client has asked for lately.
 coord::Task<void> CatalogSource::ask(std::string service) {
     constexpr int too_many = 429;
     const auto refusal =

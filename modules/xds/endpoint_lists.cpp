@@ -47,16 +47,16 @@ void note_planned_changes(EndpointList& list,
                           const sinks::DesiredService& desired,
                           const catalog::Instances& instances,
                           bool ignores_split) {
-    const auto before = std::exchange(list.left, {});
+    const auto before = std::exchange(list.drained, {});
     for (const auto& [id, node] : desired.drained) {
         auto name = instance_name(id, node);
         const auto known = before.find(name);
         const bool is_new = known == before.end() || known->second == 0;
-        list.left.emplace(std::move(name), is_new ? list.revision : known->second);
+        list.drained.emplace(std::move(name), is_new ? list.revision : known->second);
     }
     for (const auto& one : instances)
         if (ignores_split && one.has_zero_share())
-            list.left.emplace(instance_name(one.record.id(), one.record.node()), 0);
+            list.drained.emplace(instance_name(one.record.id(), one.record.node()), 0);
     const auto split = catalog::split_version(instances);
     if (std::exchange(list.split, split) != split && !ignores_split)
         list.split_since = list.revision;
@@ -129,7 +129,7 @@ void EndpointLists::refresh(const Target& target, Entry& entry) {
         list.revision = next_revision();
     }
     list.is_registered = desired.is_registered;
-    list.has_this_site = found->failure.empty() && found->where.scope != catalog::Scope::site;
+    list.is_awaited = found->failure.empty() && found->where.scope != catalog::Scope::site;
     note_planned_changes(list, desired, instances_of(service.get()), !target.tags.empty());
     if (has_changed)
         for (const auto* subscriber : entry.subscribers) subscriber->on_change_();

@@ -8,6 +8,7 @@
 //          One counter numbers the changes of all lists and all responses. So a response has every
 //          change with a lower number.
 
+#include "agent/base/host/interface.hpp"
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/verdict/question.hpp"
 #include "modules/xds/quota.hpp"
@@ -30,27 +31,22 @@ struct EndpointList {
     Revision revision = 0;  // of `encoded`; 0: the service is not known yet, so nothing is sent
     std::string encoded;
     bool is_registered = false;
-    bool has_this_site = true;  // Otherwise no drain or split waits for it.
-    // What a drain or a split waits for, with the revision that a client needs for it:
-    std::map<std::string, Revision> left;  // by instance_name()
-    std::int64_t split = 0;                // its version
+    bool is_awaited = true;  // by drains and splits; not if it is of another site, or has failed
+    // The drains and the split, each with the first revision that follows it:
+    std::map<std::string, Revision> drained;  // by instance_name()
+    std::int64_t split = 0;                   // its version
     Revision split_since = 0;
 };
 
-// What the catalog has for a target.
+// The result of looking a target up in the catalog.
 struct Finding {
     std::shared_ptr<const catalog::ServiceView> service = {};  // the whole view; or null
     catalog::Where where = {catalog::Scope::plain};
     std::string failure = {};  // why it cannot be looked up
 };
 
-class Source {
+class Source : public host::Interface {
 public:
-    Source() = default;
-    virtual ~Source() = default;
-    Source(const Source&) = delete;
-    Source& operator=(const Source&) = delete;
-
     // Returns nothing if the service is not known yet. Call refresh() when it is.
     virtual std::optional<Finding> find(const Target& target) = 0;
     virtual void forget(const std::string& service) = 0;  // It has lost its last subscriber.

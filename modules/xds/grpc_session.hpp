@@ -8,6 +8,7 @@
 //          client has broken the rules of HTTP/2.
 // Source:  gRPC's doc/PROTOCOL-HTTP2.md; nghttp2's programmer's guide.
 
+#include "agent/base/host/interface.hpp"
 #include "modules/xds/quota.hpp"
 
 #include <cstddef>
@@ -38,13 +39,8 @@ struct GrpcStatus {
     std::string message = {};
 };
 
-class Call {
+class Call : public host::Interface {
 public:
-    Call() = default;
-    virtual ~Call() = default;
-    Call(const Call&) = delete;
-    Call& operator=(const Call&) = delete;
-
     // Returns a status to end the call.
     virtual std::optional<GrpcStatus> receive(std::string_view message) = 0;
     // Returns nothing if there is none. The call then wakes the session when it has one.

@@ -27,7 +27,7 @@ using Amounts = std::array<std::size_t, 5>;  // by Use
 inline constexpr Amounts user_limits{4096, 4096, 100'000, 256, std::size_t{64} << 20U};
 inline constexpr std::size_t users_at_their_limits = 4;  // All users together get that much.
 
-// What the clients of one user have.
+// The amounts that the clients of one user have taken.
 struct Account {
     std::shared_ptr<Amounts> own = std::make_shared<Amounts>();
     std::shared_ptr<Amounts> of_all = std::make_shared<Amounts>();

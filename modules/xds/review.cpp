@@ -25,10 +25,10 @@ bool is_reportable(const std::string& service) {
            coord::printable(valid_utf8(service)) == service;
 }
 
-// What some streams have accepted.
+// The drains and splits that some streams have accepted.
 struct Progress {
     std::set<std::string> services;
-    std::set<std::string> unknown;         // services that nobody has registered
+    std::set<std::string> unknown;         // services that are not registered
     std::map<std::string, bool> released;  // by instance_name()
     std::map<std::string, std::int64_t> splits;
 
@@ -36,7 +36,7 @@ struct Progress {
         if (!is_reportable(service)) return;
         (list.is_registered ? services : unknown).insert(service);
         if (unknown.size() > unknown_services_max) unknown.erase(std::prev(unknown.end()));
-        for (const auto& [instance, since] : list.left)
+        for (const auto& [instance, since] : list.drained)
             released.try_emplace(instance, true).first->second &= since <= accepted;
         if (list.split_since > accepted)
             splits[service] = no_version;
@@ -45,7 +45,7 @@ struct Progress {
     }
     void add(const Stream& stream) {
         for (const auto& [name, resource] : stream.endpoints())
-            if (resource.subscription && resource.subscription->list().has_this_site)
+            if (resource.subscription && resource.subscription->list().is_awaited)
                 add(resource.target.service,
                     resource.subscription->list(),
                     std::max(stream.accepted(), resource.asked_at));

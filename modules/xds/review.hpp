@@ -5,7 +5,7 @@
 // Read by: SinkReports, to which each program is a sink.
 // Thread:  http; a pure function.
 // Holds:   a stream that rejects a response, or owes an answer for xds_client_patience, has lapsed: it is
-//          named, and nobody waits for it. A stream that is younger than a second is left out unless it
+//          named, and no drain waits for it. A stream that is younger than a second is left out unless it
 //          is behind, so that short-lived programs cause no writes to the core.
 
 #include "agent/base/model/problem.hpp"

@@ -44,7 +44,7 @@ struct Counters {
 
 class Stream;
 
-// What all streams share.
+// The state that all streams share.
 struct StreamContext {
     EndpointLists& lists;
     Counters& counters;

@@ -297,7 +297,9 @@ class Drains(Case):
         wait_until(f"the drain is {expected}", lambda: self.progress(instance) == expected, 30, every=0.1)
 
     def test_a_silent_client_is_awaited_once_and_again_after_it_has_acknowledged(self):
-        self.assertIn("xDS client of user", self.roster("drain", "1", "--wait", "3s").stderr)
+        drained = self.roster("drain", "1", "--wait", "3s")
+        self.assertIn("xDS client of user", drained.stderr)
+        self.assertNotIn("no more new clients", drained.stdout)
         self.assertIn("xDS client of user", self.roster("split", "web", "odd=10", "--wait", "3s").stderr)
         self.assertIn("xDS client of user", self.roster("drain", "1", "--wait", "10m").stderr)
         self.await_progress("1", "lapsed")

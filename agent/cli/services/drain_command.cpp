@@ -278,10 +278,12 @@ int end_early(const Console& console, const DrainOptions& options, int code) {
 // Waits until no new clients come, and then looks at those that are connected.
 int wait_until_unused(const Console& console, const DrainOptions& options) {
     const auto begin = Clock::now();
-    if (const auto failed = wait_for_clients(console, options); failed != exit_ok)
+    bool has_lapsed_clients = false;
+    if (const auto failed = wait_for_clients(console, options, {}, &has_lapsed_clients);
+        failed != exit_ok)
         return end_early(console, options, failed);
     if (options.stopping && !options.connections && !options.close) return exit_ok;
-    console.out << "no more new clients\n" << std::flush;
+    if (!has_lapsed_clients) console.out << "no more new clients\n" << std::flush;
     auto path = drain_path(options);
     add_parameter(path, "connections", "true");
     OpenConnectionsPlan plan{.ask = [&] { return send_in_time(options, "GET", path); },

@@ -39,6 +39,18 @@ int complain_of_unpublished(const Console& console,
                          " has yet to publish it. See 'roster status'"});
 }
 
+int complain_of_late_drain(const Console& console,
+                           const DrainOptions& options,
+                           const DrainedTarget& target,
+                           std::chrono::milliseconds waited) {
+    if (target.is_unpublished) return complain_of_unpublished(console, options, target);
+    return complain(console,
+                    "drain",
+                    {exit_late,
+                     "it stays out of service, but after " + net::short_duration(waited) +
+                         " clients may still come from: " + format_waits(target)});
+}
+
 }  // namespace
 
 std::string format_waits(const DrainedTarget& target) {
@@ -148,7 +160,8 @@ int wait_until_published(const Console& console, const DrainOptions& options) {
 
 int wait_for_clients(const Console& console,
                      const DrainOptions& options,
-                     const std::optional<DrainedTarget>& site) {
+                     const std::optional<DrainedTarget>& site,
+                     bool* has_lapsed_clients) {
     const auto begin = Clock::now();
     const auto wait = net::parse_duration(options.wait);
     auto give_up = begin + wait.value_or(drain_wait_default);
@@ -165,6 +178,7 @@ int wait_for_clients(const Console& console,
         const bool is_cut = options.end && now + asking_pause >= *options.end;
         excuse_xds_clients(target, now - begin, now >= give_up || is_cut);
         if (target.waits.empty()) {
+            if (has_lapsed_clients != nullptr) *has_lapsed_clients = !target.lapsed_clients.empty();
             warn_of_stale_hosts(console, options, target);
             return sites.conclude(console, options);
         }
@@ -176,14 +190,9 @@ int wait_for_clients(const Console& console,
                              "the drain ended after " + net::short_duration(*until) +
                                  ", but clients may still come from: " + format_waits(target)});
         if (now >= give_up || is_cut) {
-            if (target.is_unpublished) return complain_of_unpublished(console, options, target);
             const auto waited =
                 wait && !is_cut ? *wait : std::chrono::floor<std::chrono::seconds>(now - begin);
-            return complain(console,
-                            "drain",
-                            {exit_late,
-                             "it stays out of service, but after " + net::short_duration(waited) +
-                                 " clients may still come from: " + format_waits(target)});
+            return complain_of_late_drain(console, options, target, waited);
         }
         pause_for(asking_pause);
     }

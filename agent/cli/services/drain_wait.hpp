@@ -52,6 +52,7 @@ int wait_until_published(const Console& console, const DrainOptions& options);
 // The drain of a `site` is in force already.
 int wait_for_clients(const Console& console,
                      const DrainOptions& options,
-                     const std::optional<DrainedTarget>& site = {});
+                     const std::optional<DrainedTarget>& site = {},
+                     bool* has_lapsed_clients = nullptr);
 
 }  // namespace agent::cli

@@ -25,7 +25,7 @@
 namespace agent::sinks {
 
 inline constexpr std::string_view sinks_root = "/roster/sinks";
-// How long a drain or a split waits for an xDS client. Debian's grpcio takes up to 12 s while it is idle.
+// How long a drain or a split waits for an xDS client.
 inline constexpr std::chrono::seconds xds_client_patience{15};
 
 struct SinkReport {
@@ -35,9 +35,9 @@ struct SinkReport {
     bool spans_sites = false;  // it follows "any" or "all", so its services need not run here
     std::map<std::string, std::int64_t> splits = {};  // their versions, by service in lower case
     std::string ignores_splits = {};  // the setting that keeps it from following them, if any
-    // Only for the xDS streams of a program. Nobody waits long for those.
+    // Only for the xDS streams of a program. Drains wait only briefly for those.
     std::string client = {};  // "user billing (billing.service)"
-    std::string lapse = {};   // why nobody waits for it any more: "rejects its list"; or empty
+    std::string lapse = {};   // why drains no longer wait for it: "rejects its list"; or empty
 
     bool operator==(const SinkReport&) const = default;
 };
@@ -57,8 +57,9 @@ bool holds(const SinkReport& sink, const DrainedInstances& drained);
 // The sinks that have not followed a drain or a split, in words.
 struct Holders {
     std::vector<std::string> awaited = {};
-    std::vector<std::string> lapsed = {};  // xDS clients that nobody waits for, with the reason
-    bool has_balancer = false;             // Not all that are awaited are xDS clients.
+    std::vector<std::string> lapsed =
+        {};                     // xDS clients that are no longer awaited, with the reason
+    bool has_balancer = false;  // Not all that are awaited are xDS clients.
 
     void add(const HostReport::value_type& sink, const std::string& host);
 };
