@@ -24,6 +24,8 @@ milliseconds next_delay(milliseconds interval, milliseconds run, double chance) 
     return std::max(milliseconds(0), scaled(interval, 0.95 + chance / 10) - run);
 }
 
+// Many programs listen before they are ready. Extra runs find the first success without waiting
+// for a whole interval.
 milliseconds retry_delay(milliseconds since_start, milliseconds regular) {
     constexpr milliseconds pause_min{1'000};
     constexpr milliseconds retries_last{30'000};
