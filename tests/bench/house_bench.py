@@ -19,6 +19,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRODUCT = ("agent", "coord", "dns", "http", "modules")
 SETTINGS = ("DnsConfig", "HttpConfig", "CoordConfig", "SinkConfig", "FilesConfig", "RepairConfig")
 FOR_CONTRIBUTORS = ("docs/architecture.md", "docs/contributing.md")
+EXCEPTIONS = {"docs/guarantees.md": "## Known exceptions", "tests/guarantees.md": "## Rare exceptions"}
 
 
 def git(*arguments: str) -> bytes:
@@ -30,12 +31,12 @@ def git(*arguments: str) -> bytes:
 
 class Tree:
     def __init__(self, commit: str) -> None:
-        with tarfile.open(fileobj=io.BytesIO(git("archive", commit, *git("ls-tree", "--name-only", commit, *PRODUCT, "docs").decode().split()))) as archive:
+        with tarfile.open(fileobj=io.BytesIO(git("archive", commit, *git("ls-tree", "--name-only", commit, *PRODUCT, "docs", "tests/guarantees.md").decode().split()))) as archive:
             texts = {member.name: file.read().decode() for member in archive
                      if member.name.endswith((".cpp", ".hpp", ".md")) and (file := archive.extractfile(member))}
         self.code = {path: text for path, text in texts.items() if not path.endswith(".md")}
         self.manual = [text for path, text in texts.items() if path.startswith("docs/") and path not in FOR_CONTRIBUTORS]
-        self.exceptions = texts.get("docs/guarantees.md", "").partition("## Known exceptions")[2].partition("\n## ")[0].count("\n- ")
+        self.exceptions = sum(texts.get(path, "").partition(heading)[2].partition("\n## ")[0].count("\n- ") for path, heading in EXCEPTIONS.items())
         self.includes = {path: set(re.findall(r'^#include "([^"]+)"', text, re.M)) for path, text in self.code.items()}
         self.reached = functools.cache(self.find_reached)
 

@@ -23,8 +23,8 @@ KNOWN = [
     Known("A connection that has waited through a network cut fails only at its next retransmission: see the known exceptions in docs/guarantees.md",
           {LONG_OUTAGE}, {"waits since before the network returned", "state:ended", "way:connection"}),
     Known("A pod that flaps is not reported: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping pod", "event:ill"}),
-    Known("Only an instance's own site alerts when it flaps: see the known exceptions in docs/guarantees.md", {NO_ALERT}, {"flapping in another site"}),
-    Known("A host that follows what it asks for can lack instances just after resets: see the known exceptions in docs/guarantees.md",
+    Known("Only an instance's own site alerts when it flaps: see docs/guarantees.md#what-roster-does-not-promise", {NO_ALERT}, {"flapping in another site"}),
+    Known("A host that follows what it asks for can lack instances just after resets: see the rare exceptions in tests/guarantees.md",
           {LONG_OUTAGE}, {"asked, just after resets", "event:returned", "no target"}),
 ]
 

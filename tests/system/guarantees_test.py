@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""docs/guarantees.md and docs/maturity.md name tests that exist, and their summaries follow from their tables."""
+"""tests/guarantees.md names existing tests for all of docs/guarantees.md and docs/maturity.md, whose summaries follow from the tables."""
 
 import ast
 import functools
@@ -13,16 +13,26 @@ from guarantees import COLUMNS, DEFAULTS, MANUAL, TABLE, Settings
 
 ROOT = MANUAL.parents[1]
 TESTS = ROOT / "tests"
-GUARANTEES, MATURITY = MANUAL.read_text(), (ROOT / "docs/maturity.md").read_text()
+GUARANTEES, MATURITY, EVIDENCE = (path.read_text() for path in (MANUAL, ROOT / "docs/maturity.md", TESTS / "guarantees.md"))
 
 
-def section(heading: str) -> str:
-    """Returns the text below a heading of the guarantees, with its subsections."""
-    return re.search(rf"^(#+) {heading}\n(.*?)(?=^(?!\1#)#+ |\Z)", GUARANTEES, re.M | re.S)[2]
+def section(page: str, heading: str) -> str:
+    """Returns the text below a heading, with its subsections."""
+    return re.search(rf"^(#+) {heading}\n(.*?)(?=^(?!\1#)#+ |\Z)", page, re.M | re.S)[2]
 
 
 def items(text: str) -> list[str]:
     return [" ".join(item.split()) for item in re.findall(r"^- (.*(?:\n  .*)*)", text, re.M)]
+
+
+def plain(text: str) -> str:
+    """Returns the words without links, other markup and final punctuation."""
+    return re.sub(r"\]\([^)]*\)|[\[`*]", "", text).rstrip(".,:")
+
+
+def entries(heading: str) -> list[tuple[str, str]]:
+    """Returns the subject and the evidence of each item below a heading of tests/guarantees.md."""
+    return [re.fullmatch(r"\*([^*]+)\*: (.*)", item).groups() for item in items(section(EVIDENCE, heading))]
 
 
 def rows(text: str) -> list[dict[str, str]]:
@@ -80,15 +90,17 @@ def flaws(evidence: str) -> list[str]:
 
 class Guarantees(unittest.TestCase):
     def test_each_promise_names_tests_that_exist(self) -> None:
-        promises = items(section("What else holds"))
+        promises = [plain(item.removeprefix("**").partition("**")[0]) for item in items(section(GUARANTEES, "What else holds"))]
+        evidence = entries("The tests of each promise")
 
         self.assertTrue(promises)
-        for promise in promises:
-            with self.subTest(promise[:60]):
-                self.assertEqual(flaws(promise.partition("*Tests:*")[2]), [])
+        self.assertEqual([promise for promise, _ in evidence], promises)
+        for promise, text in evidence:
+            with self.subTest(promise):
+                self.assertEqual(flaws(text), [])
 
     def test_each_row_names_a_step_and_the_rules_that_judge_its_times(self) -> None:
-        evidence = dict(re.fullmatch(r"\*(\w+)\*: (.*)", item).groups() for item in items(section("The tests of each row")))
+        evidence = dict(entries("The tests of each row"))
 
         self.assertEqual(list(evidence), list(TABLE))
         for event, text in evidence.items():
@@ -99,7 +111,7 @@ class Guarantees(unittest.TestCase):
                 self.assertIn("step", dict(names(text)))
 
     def test_the_common_cases_follow_from_the_table(self) -> None:
-        common = rows(section("The common cases"))
+        common = rows(section(GUARANTEES, "The common cases"))
 
         self.assertTrue(common)
         for row in common:
@@ -119,16 +131,20 @@ class Guarantees(unittest.TestCase):
 
 class Maturity(unittest.TestCase):
     def test_each_mark_follows_from_evidence_that_ci_runs(self) -> None:
-        features = rows(MATURITY)
+        previews = section(MATURITY, "Previews")
+        marks = [*((plain(item), "stable") for item in items(section(MATURITY, "Stable features"))),
+                 *((plain(item), "new") for item in items(previews)),
+                 *((plain(row["feature"]), "lacks tests") for row in rows(previews) if row["what is lacking"])]
+        features = rows(section(EVIDENCE, "The evidence for each feature"))
 
         self.assertTrue(features)
+        self.assertCountEqual([feature for feature, _ in marks], [row["feature"] for row in features])
         for row in features:
             with self.subTest(row["feature"]):
                 evidence = [row[title] for title in ("with real programs", "under faults") if row[title] != "–"]
-                is_stable = row["in 0.4.0"] == "yes" and len(evidence) == 2
+                mark = "new" if row["in 0.4.0"] != "yes" else "stable" if len(evidence) == 2 else "lacks tests"
                 self.assertEqual([flaw for cell in evidence for flaw in flaws(cell)], [])
-                self.assertEqual(row["maturity"], "stable" if is_stable else "preview")
-                self.assertEqual(bool(row["what is lacking"]), not is_stable)
+                self.assertEqual(dict(marks)[row["feature"]], mark)
 
 
 class WrongNames(unittest.TestCase):
