@@ -31,7 +31,8 @@ def git(*arguments: str) -> bytes:
 
 class Tree:
     def __init__(self, commit: str) -> None:
-        with tarfile.open(fileobj=io.BytesIO(git("archive", commit, *git("ls-tree", "--name-only", commit, *PRODUCT, "docs", "tests/guarantees.md").decode().split()))) as archive:
+        paths = git("ls-tree", "--name-only", commit, *PRODUCT, "docs", "tests/guarantees.md").decode().split()
+        with tarfile.open(fileobj=io.BytesIO(git("archive", commit, *paths))) as archive:
             texts = {member.name: file.read().decode() for member in archive
                      if member.name.endswith((".cpp", ".hpp", ".md")) and (file := archive.extractfile(member))}
         self.code = {path: text for path, text in texts.items() if not path.endswith(".md")}
