@@ -10,7 +10,6 @@ and observers saw, of each seed with a violation. Needs root, nginx, dig, Chromi
 
 import argparse
 import collections
-import datetime
 import os
 import pathlib
 import sys
@@ -29,24 +28,12 @@ os.environ.setdefault("TEST_PATIENCE", "1")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 import machines  # noqa: E402
-from outage_hosts import Site, running_site  # noqa: E402
-from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, NO_ALERT, describe_overview  # noqa: E402
+from outage_hosts import running_site  # noqa: E402
+from outage_judge import FALSE_ALARM, GREEN_OUTAGE, LONG_OUTAGE, LOST_REQUEST, NO_ALERT  # noqa: E402
 from outage_script import FAULTS, STUCK, WORK, Script  # noqa: E402
 
 STRIDE = 10  # So many seeds in a row begin with all steps between them.
 PLAYED = collections.Counter[str]()
-
-
-def timeline(site: Site) -> list[str]:
-    """Returns each failed request, alert and change of a host's status, with its time of day."""
-    seen = [(request.begun, f"{request.host} {request.way} {request.service}: {request.error}") for request in site.requests if request.error]
-    seen += [(alert.at, f"alert {alert.finding}") for alert in site.alerts]
-    last: dict[str, str] = {}
-    for status in site.statuses:
-        if (text := describe_overview(status.overview)) != last.get(status.host):
-            last[status.host] = text
-            seen.append((status.at, f"{status.host} status: {text}"))
-    return [f"{datetime.datetime.fromtimestamp(time.time() - time.monotonic() + at):%T.%f} {text}\n" for at, text in sorted(seen)]
 
 
 def run(seed: int, deadline: float, counts: collections.Counter[str]) -> None:
@@ -73,7 +60,7 @@ def run(seed: int, deadline: float, counts: collections.Counter[str]) -> None:
             OPTIONS.logs.mkdir(parents=True, exist_ok=True)
             for host in site.hosts.values():
                 (OPTIONS.logs / f"{seed}-{host.name}.log").write_text(host.run("journalctl", "-o", "short-precise").stdout)
-            (OPTIONS.logs / f"{seed}-seen.log").write_text("".join(timeline(site)))
+            (OPTIONS.logs / f"{seed}-seen.log").write_text("".join(site.timeline()))
 
 
 def main() -> None:

@@ -1,48 +1,30 @@
 #!/usr/bin/python3
 """A real Ansible runs examples/ansible, with its inventory, on hosts with systemd."""
 
-import json
-import os
+import pathlib
 import re
-import secrets
-import shlex
-import shutil
-import subprocess
 import tempfile
 
 import cases
 import machines
 from debian_hosts import DEBIAN, HEALTH, DebianHosts, pack
+from playbook import Playbook
 from readings import ask
-from roster import PATIENCE, ROOT, wait_until
+from roster import PATIENCE, wait_until
 
 
 class Role(DebianHosts):
     def setUp(self) -> None:
         super().setUp()
-        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="roster-test-"))  # The hosts cannot see it.
-        shutil.copytree(ROOT / "examples/ansible", self.folder, dirs_exist_ok=True)
-        self.secret, self.said = secrets.token_urlsafe(32), ""
-        self.write("secret", self.secret + "\n")
-        self.write("ansible.cfg", "[defaults]\ninternal_poll_interval = 0.01\n")  # The default keeps a processor busy.
-        os.mkdir(f"{self.folder}/host_vars")
-        for host in self.hosts:  # In place of ssh, a script runs its last argument on the host.
-            self.write(f"ssh-{host.name}", f'#!/bin/bash\nexec {shlex.join(host.entered())} env HOME=/root sh -c "${{@: -1}}"\n')
-            self.write(f"host_vars/{host.name}.json", json.dumps({
-                "ansible_ssh_executable": f"{self.folder}/ssh-{host.name}", "ansible_ssh_transfer_method": "piped", "ansible_pipelining": True,
-                "ansible_user": "root", "ansible_python_interpreter": "/usr/bin/python3"}))
-
-    def write(self, name: str, text: str) -> None:
-        with open(f"{self.folder}/{name}", "w") as file:
-            file.write(text)
-            os.fchmod(file.fileno(), 0o700)
+        self.playbook = Playbook(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="roster-test-"))))
+        self.secret, self.said = self.playbook.secret, ""
+        for host in self.hosts:
+            self.playbook.connect(host.name, host)
 
     def play(self, fails: bool = False, **variables: object) -> list[str]:
         """Returns the hosts that Ansible has changed."""
         variables.setdefault("roster_wait", round(30 * PATIENCE))
-        ran = subprocess.run(["ansible-playbook", "-i", "inventory.yaml", "-vvv", "--diff", "-e", json.dumps(variables, default=str), "playbook.yaml"],
-                             cwd=self.folder, env={**os.environ, "HOME": self.folder}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                             stderr=subprocess.STDOUT, text=True, timeout=150 * PATIENCE)
+        ran = self.playbook.run("-vvv", "--diff", **variables)
         self.said += ran.stdout
         self.assertEqual(ran.returncode, 2 if fails else 0, ran.stdout[-6000:])
         return re.findall(r"^(\w+) +: ok=\d+ +changed=[1-9]", ran.stdout, re.M)

@@ -12,6 +12,7 @@ The clients are in outage_clients.py. Observers are threads of this process that
 
 import contextlib
 import ctypes
+import datetime
 import json
 import os
 import pathlib
@@ -27,7 +28,7 @@ import machines
 import outage_clients
 from installed_hosts import InstalledHost, form_cluster, installed_hosts
 from isolation import CLONE_NEWNET
-from outage_judge import Alert, Request, Status
+from outage_judge import Alert, Request, Status, describe_overview
 from roster import PATIENCE, wait_until
 from ten_hosts import on_each
 
@@ -119,10 +120,11 @@ if name == "mq":
         threading.Thread(target=serve, args=[socket.create_server(("", {ADMIN_PORT})), "admin"]).start()
 serve(socket.create_server(("127.0.0.1" if has("loopback") else "", port)), name)
 """
-CONFIG = """
+ALERTS = """
 [alerts]
 command = ["/bin/sh", "-c", 'printf "%s\\n" "$(cat)" >/host/alerts']
-
+"""
+CONFIG = ALERTS + """
 [[command]]
 name = "restart"
 run = ["/usr/bin/systemctl", "restart", "{unit}"]
@@ -195,19 +197,19 @@ def ask_status(host: str) -> Status:
 
 
 class Site:
-    def __init__(self, hosts: list[InstalledHost]) -> None:
-        self.hosts = {host.number: host for host in hosts}
-        self.share = pathlib.Path(hosts[0].settings["SHARE"])
+    def __init__(self, hosts: list[InstalledHost], share: pathlib.Path) -> None:
+        self.hosts, self.share = {host.number: host for host in hosts}, share
         self.requests: list[Request] = []
         self.statuses: list[Status] = []
         self.alerts: list[Alert] = []
         self.threads: list[threading.Thread] = []
         self.closing = threading.Event()
 
-    def prepare(self) -> None:
+    def prepare_share(self) -> None:
+        """Gives the hosts their programs, and begins to record the requests and the alerts."""
         (self.share / "serve").write_text(SERVE)
         shutil.copy(outage_clients.__file__, self.share)
-        self.promote(self.hosts[SERVICES["store"].hosts[0]].name)
+        self.promote(f"host{SERVICES['store'].hosts[0]}")
         os.mkfifo(self.share / "alerts")
         reports = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         reports.bind(str(self.share / "requests"))
@@ -215,6 +217,9 @@ class Site:
             (self.share / name).chmod(0o666)
         self.spawn(self.read_alerts, os.open(self.share / "alerts", os.O_RDWR))
         self.spawn(self.read_requests, reports)
+
+    def prepare(self) -> None:
+        self.prepare_share()
         self.hosts[1].roster("kv", "put", "shop/color", "blue")
         on_each(self.hosts.values(), self.prepare_host)
         on_each([self.hosts[number] for number in CLIENTS], self.prepare_clients)
@@ -316,6 +321,17 @@ class Site:
         assert all(thread.is_alive() for thread in self.threads), "an observer has died"
         return {host.name: None for host in self.hosts.values()} | {status.host: status.overview for status in self.statuses[-100:] if status.at >= since}
 
+    def timeline(self) -> list[str]:
+        """Returns each failed request, alert and change of a host's status, with its time of day."""
+        seen = [(request.begun, f"{request.host} {request.way} {request.service}: {request.error}") for request in self.requests if request.error]
+        seen += [(alert.at, f"alert {alert.finding}") for alert in self.alerts]
+        last: dict[str, str] = {}
+        for status in self.statuses:
+            if (text := describe_overview(status.overview)) != last.get(status.host):
+                last[status.host] = text
+                seen.append((status.at, f"{status.host} status: {text}"))
+        return [f"{datetime.datetime.fromtimestamp(time.time() - time.monotonic() + at):%T.%f} {text}\n" for at, text in sorted(seen)]
+
     def is_whole(self) -> bool:
         """Whether all instances serve."""
         def serving(name: str) -> int:
@@ -335,7 +351,7 @@ class Site:
 @contextlib.contextmanager
 def running_site() -> Iterator[Site]:
     """Needs root, and machines.enter() must have been called."""
-    with installed_hosts(5, [LASTING]) as hosts, contextlib.closing(Site(hosts)) as site:
+    with installed_hosts(5, [LASTING]) as hosts, contextlib.closing(Site(hosts, pathlib.Path(hosts[0].settings["SHARE"]))) as site:
         with contextlib.redirect_stdout(None):
             form_cluster(hosts)
         site.prepare()
