@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures how soon a dead host leaves the answers, whether living hosts stay in them, and what that costs while nothing happens.
 
-usage: tests/bench/failures_bench.py [PART ...] [--build build/release] [--smoke] [--consul PATH | --without-consul]
+usage: tests/bench/failures_bench.py [PART ...] [--build build/release] [--smoke] [--without-consul]
                                      [--runs 20] [--minutes 10] [--only loss|delay|busy] [--seconds 60] [--before BINARY]
 
   power    A host falls silent, --runs times: the time until it is out of all other hosts' DNS answers, beside Consul. Its programs
@@ -10,7 +10,7 @@ usage: tests/bench/failures_bench.py [PART ...] [--build build/release] [--smoke
   idle     The CPU time in --seconds, beside the binary --before and Consul, which run at the same time.
 
 The default is all parts. A fleet is three servers and two agents with default timing, each in a network namespace with one instance.
-Needs root, and Consul from `packaging/install-deps all`. --smoke only checks that the benchmark works; its figures mean nothing.
+Needs root, and Consul from `packaging/install-deps bench`. --smoke only checks that the benchmark works; its figures mean nothing.
 """
 
 import argparse
@@ -31,14 +31,13 @@ parser = argparse.ArgumentParser(description=__doc__, usage=argparse.SUPPRESS, f
 parser.add_argument("parts", nargs="*", metavar="PART")
 parser.add_argument("--build", type=pathlib.Path, default="build/release")
 parser.add_argument("--smoke", action="store_true")
-parser.add_argument("--consul", type=pathlib.Path)
 parser.add_argument("--without-consul", action="store_true")
 parser.add_argument("--runs", type=int, default=20)
 parser.add_argument("--minutes", type=float, default=10)
 parser.add_argument("--only", choices=["loss", "delay", "busy"])
 parser.add_argument("--seconds", type=float, default=60)
 parser.add_argument("--before", type=pathlib.Path)
-OPTIONS = parser.parse_args()
+OPTIONS = parser.parse_args(None if __name__ == "__main__" else [])  # peers_bench.py imports this file.
 if OPTIONS.smoke:
     OPTIONS.runs, OPTIONS.minutes, OPTIONS.seconds, OPTIONS.without_consul = 1, 0.005, 0.2, True
 else:
@@ -47,7 +46,7 @@ os.environ.setdefault("ROSTER_BINARY", str(OPTIONS.build / "roster"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 import machines  # noqa: E402
-import needs  # noqa: E402
+import real_consul  # noqa: E402
 from isolation import CLONE_NEWNET  # noqa: E402
 from readings import ask, cpu_seconds, metric  # noqa: E402
 from replay_fleets import ConsulHost, Fleet, Host, RosterHost  # noqa: E402
@@ -144,10 +143,10 @@ def lose_power(fleet: Fleet, victim: Host) -> tuple[float, float]:
         return out - lost, time.monotonic() - out
 
 
-def time_losses(name: str, kind: type, program: pathlib.Path | None = None) -> dict[str, list[float]]:
+def time_losses(name: str, kind: type) -> dict[str, list[float]]:
     times: dict[str, list[float]] = collections.defaultdict(list)
     losses: collections.Counter[Host] = collections.Counter()
-    with start_fleet(kind, program) as fleet:
+    with start_fleet(kind) as fleet:
         for run in range(OPTIONS.runs):
             await_whole(fleet)
             roles = find_roles(fleet)
@@ -168,7 +167,7 @@ def time_losses(name: str, kind: type, program: pathlib.Path | None = None) -> d
 def power() -> None:
     products = {"Roster": time_losses("Roster", RosterHost)}
     if not OPTIONS.without_consul:
-        products["Consul"] = time_losses("Consul", ConsulHost, OPTIONS.consul)
+        products["Consul"] = time_losses("Consul", ConsulHost)
     print(f"\n{'power loss, seconds':24}" + "".join(f"{name + ': runs':>14}  median     max" for name in products) + "  ratio of medians" * (len(products) - 1))
     for row in [*(f"out: {role}" for role in ROLES), "out: all", "back: first two losses"]:
         if columns := [times[row] for times in products.values() if times[row] and products["Roster"][row]]:
@@ -215,7 +214,7 @@ def idle() -> None:
     if OPTIONS.before:
         products["before"] = RosterHost, OPTIONS.before
     if not OPTIONS.without_consul:
-        products["Consul"] = ConsulHost, OPTIONS.consul
+        products["Consul"] = ConsulHost, None
     with contextlib.ExitStack() as stack:
         switch = machines.Switch(HOSTS * len(products))
         stack.callback(switch.remove)
@@ -245,8 +244,7 @@ def main() -> None:
         return print(f"case skipped: failures: {why}")  # as tests/summary reads it
     machines.enter()
     if not OPTIONS.without_consul and OPTIONS.parts != ["weather"]:
-        consul = OPTIONS.consul or needs.unpacked("consul") / "bin/consul"
-        print(subprocess.run([consul, "version"], capture_output=True, text=True, check=True).stdout.splitlines()[0], flush=True)
+        print(real_consul.use_newer(), flush=True)
     for name in OPTIONS.parts or parts:
         parts[name]()
 

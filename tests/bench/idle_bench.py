@@ -5,7 +5,7 @@ usage: tests/bench/idle_bench.py [BINARY [SECONDS]]      (default build/release/
 
 Five hosts have systemd, the installed agent, and one service that listens. Three of them are servers, and all have joined with TLS.
 Consul has no TLS. The second run has `watch_listeners = false`, so the difference is what the listing of sockets costs.
-Needs root, and Consul from `packaging/install-deps all`.
+Needs root, and Consul from `packaging/install-deps bench`.
 """
 
 import contextlib
@@ -22,7 +22,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 import machines  # noqa: E402
 from installed_hosts import InstalledHost, form_cluster, installed_hosts  # noqa: E402
 from readings import anonymous_mb, ask, count_wakes, cpu_seconds  # noqa: E402
-from real_consul import Consul  # noqa: E402
+from real_consul import Consul, use_newer  # noqa: E402
 from roster import wait_until  # noqa: E402
 
 HOSTS, SERVERS = 5, 3
@@ -87,4 +87,5 @@ def main() -> None:
 
 if __name__ == "__main__":
     machines.enter()
+    print(use_newer(), flush=True)
     main()

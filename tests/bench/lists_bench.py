@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures what lists, changes and registrations cost a server, beside nginx and Consul. Prints each figure with its goal.
 
-usage: tests/bench/lists_bench.py [PART...] [--short] [--build build/release] [--roster BINARY] [--consul PATH]
+usage: tests/bench/lists_bench.py [PART...] [--short] [--build build/release] [--roster BINARY] [--without-consul]
 
 lists          CPU time of GET health/service with 3 and 1,000 instances; nginx sends the same bytes
 changes        CPU time of one change of a check, among 3 and 1,000 instances; also while DNS is asked for them
@@ -14,8 +14,8 @@ memory         resident memory when idle, and with 10,000 instances
 million        resident memory with a million instances, with nodes and checks
 pause          the core's longest pause with a million znodes
 
-Roster and Consul are single servers that sync their data directories. Consul is left out if it is not on PATH, and with
-`--consul none`. Needs nginx, dnsperf, and http_load and coord_load of the build. --short measures for less time, with a tenth of the
+Roster and Consul are single servers that sync their data directories. Consul comes from `packaging/install-deps bench`.
+Needs nginx, dnsperf, and http_load and coord_load of the build. --short measures for less time, with a tenth of the
 million, and without Consul's restart. The exit code is 1 if a request failed. beside.py compares DNS and the core with another build.
 """
 
@@ -39,6 +39,7 @@ from typing import Any
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("system", "system/core")]
 
+import real_consul  # noqa: E402
 import roster  # noqa: E402
 import wire  # noqa: E402
 from ensembles import OPEN, Writer  # noqa: E402
@@ -172,12 +173,13 @@ def start_roster() -> Iterator[Server]:
 @contextlib.contextmanager
 def start_consul() -> Iterator[Server]:
     with tempfile.TemporaryDirectory() as folder:
-        ports = {"http": free_port(), "server": free_port(), "serf_lan": free_port(), "serf_wan": -1, "dns": -1}
+        ports = {"http": free_port(), "server": free_port(), "serf_lan": free_port(), "serf_wan": -1, "dns": free_port()}
         pathlib.Path(folder, "consul.json").write_text(json.dumps({
             "server": True, "bootstrap_expect": 1, "node_name": "test-host", "data_dir": f"{folder}/data", "log_level": "err",
             "bind_addr": "127.0.0.1", "client_addr": "127.0.0.1", "ports": ports, "disable_host_node_id": True, "disable_update_check": True,
             "performance": {"raft_multiplier": 1}, "limits": {"http_max_conns_per_client": 10 * WATCHERS}}))
-        with running("Consul", [options.consul, "agent", "-config-file", f"{folder}/consul.json"], ports["http"]) as consul:
+        with running("Consul", [str(real_consul.find_program()), "agent", "-config-file", f"{folder}/consul.json"], ports["http"]) as consul:
+            consul.dns_port = ports["dns"]
             consul.wait_for("/v1/health/service/consul", b"serfHealth")
             yield consul
 
@@ -450,16 +452,15 @@ def main() -> None:
     parser.add_argument("--short", action="store_true")
     parser.add_argument("--build", type=pathlib.Path, default="build/release")
     parser.add_argument("--roster", type=pathlib.Path)
-    parser.add_argument("--consul", default=shutil.which("consul") or "none")
+    parser.add_argument("--without-consul", dest="consul", action="store_false")
     parser.parse_args(namespace=options)
     if unknown := set(options.parts) - set(parts):
         parser.error(f"no such part: {', '.join(sorted(unknown))}")
     options.seconds, options.rounds, options.million = (1, 1, 100_000) if options.short else (3, 3, 1_000_000)
-    options.consul = None if options.consul == "none" else options.consul
     roster.BINARY = str((options.roster or options.build / "roster").resolve())
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    versions = [subprocess.check_output([program, "version"], text=True).splitlines()[0] for program in (roster.BINARY, options.consul) if program]
-    print("; ".join(versions) + ("" if options.consul else "; without Consul (see --consul)") + f"; {len(os.sched_getaffinity(0))} processors")
+    print(subprocess.check_output([roster.BINARY, "version"], text=True).splitlines()[0],
+          real_consul.use_newer() if options.consul else "without Consul", f"{len(os.sched_getaffinity(0))} processors", sep="; ")
     for name in options.parts or parts:
         with reporting(name):
             parts[name]()

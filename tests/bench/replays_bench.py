@@ -3,8 +3,8 @@
 
 usage: tests/bench/replays_bench.py [--only 2,13] [--without-consul] [BINARY]
 
-They replay mechanisms, not those companies' systems: docs/outages.md has a row for each. Consul is 1.7.3. Needs root, nftables,
-HAProxy, kazoo, dig and cc, which `packaging/install-deps all` installs. The exit code is 0 whatever the results are.
+They replay mechanisms, not those companies' systems: docs/outages.md has a row for each. Needs root, nftables, HAProxy, kazoo,
+dig and cc from `packaging/install-deps all`, and Consul from `packaging/install-deps bench`. The exit code is 0 whatever the results are.
 """
 
 import argparse
@@ -24,6 +24,7 @@ os.environ.setdefault("TEST_PATIENCE", "1")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 import machines  # noqa: E402
+import real_consul  # noqa: E402
 from replay_fleets import ConsulHost, RosterHost  # noqa: E402
 from replays import REPLAYS, Replay  # noqa: E402
 
@@ -42,6 +43,8 @@ def main() -> None:
     if why := machines.why_not():
         sys.exit(why)
     machines.enter()
+    if not OPTIONS.without_consul:
+        print(real_consul.use_newer(), flush=True)
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     began = time.monotonic()
     for number in OPTIONS.only or REPLAYS:

@@ -19,6 +19,18 @@ from roster import PATIENCE, Reply, free_port, wait_until
 PANIC_AT_START = "monitorACLMode("  # Consul 1.7.3 sometimes panics in this function when it starts on a busy machine.
 
 
+def find_program() -> pathlib.Path:
+    return pathlib.Path(os.environ.get("TEST_CONSUL") or needs.unpacked("consul") / "bin/consul")
+
+
+def use_newer() -> str:
+    """Makes a benchmark use Consul 1.14, unless TEST_CONSUL names a program. The tests use Consul 1.7. Returns the version."""
+    program = os.environ.setdefault("TEST_CONSUL", "/usr/local/lib/roster-tests/consul-1.14/bin/consul")
+    if not os.path.exists(program):
+        sys.exit(f"{program} is missing: run packaging/install-deps bench")
+    return subprocess.check_output([program, "version"], text=True).splitlines()[0]
+
+
 class Consul:
     """A `consul agent` process: a server of its own cluster, or a client of the server `join`. Use it as a context manager.
 
@@ -28,7 +40,7 @@ class Consul:
 
     def __init__(self, node: str = "consul-server", address: str = "127.0.0.1", *, join: "Consul | None" = None,
                  acls: bool = False, config: dict[str, Any] | None = None, prefix: Sequence[str] = ()) -> None:
-        self.program = needs.unpacked("consul") / "bin/consul"
+        self.program = find_program()
         self.node, self.address, self.prefix = node, address, list(prefix)
         self.token: str = join.token if join else str(uuid.uuid4()) if acls else ""
         config = dict(config or {})

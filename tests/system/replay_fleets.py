@@ -16,7 +16,7 @@ import threading
 import time
 
 import machines
-import needs
+import real_consul
 from roster import BINARY, PATIENCE, Reply, save_counts, wait_until
 
 HERE = f"{machines.NETWORK}.254"  # Instances listen here, so a cut between hosts leaves them within reach.
@@ -188,7 +188,7 @@ class ConsulHost(Host):
                   "performance": {"raft_multiplier": 1} if self.fleet.is_hurried else {}}
         config |= {"server": True, "bootstrap_expect": self.fleet.founders} if self.is_server else {}
         (self.folder / "consul.json").write_text(json.dumps(config))
-        return [self.fleet.program or needs.unpacked("consul") / "bin/consul", "agent", "-config-file", self.folder / "consul.json"]
+        return [self.fleet.program or real_consul.find_program(), "agent", "-config-file", self.folder / "consul.json"]
 
     def restore(self, file):
         self.put("/v1/snapshot", file.read_bytes())
