@@ -41,6 +41,8 @@ SERVICES = {"server": {"core"}, "app": {"web", "hello"}, "db": {"db"}}
 STAY = 5  # in each stage of planned work
 OUTAGE = 55  # of a host: long enough for its alert
 PROMOTION = 5  # from the loss of a primary to the promotion of its replica
+# A program that stops may drop the request that is just arriving on an open connection. The table counts it, but Roster promises nothing.
+ENDED_BY_PROGRAM = ("CANCELLED", "empty response", "Connection reset by peer")
 MEASURES = {"memory, MB": "awk '/^RssAnon/ { print $2 * 1024 / 1e6 }' /proc/$pid/status", "descriptors": "ls /proc/$pid/fd | wc -l",
             "threads": "ls /proc/$pid/task | wc -l", "files": "find /var/lib/roster /run/roster ! -type d | wc -l",
             "files, MB": "du -sB1 /var/lib/roster | awk '{ print $1 / 1e6 }'"}
@@ -68,6 +70,8 @@ class Step(outage_script.Step):  # type: ignore[misc]
         use = USES[kind_of(request)]
         request = request._replace(way=use.way, can_alert=True, has_instance=True, event="planned", since=self.history.begun)
         fault = next((fault for fault in self.faults if request.service in fault.names and fault.begun <= request.ended), None)
+        if not fault and use.way == "connection" and request.error.endswith(ENDED_BY_PROGRAM):
+            return request._replace(event="unchecked")
         if not fault or (use.name.startswith("primary.") and self.promoted == math.inf):
             return request
         if use.name.startswith("primary.") and self.promoted + SETTINGS.time("role", use.way) > fault.begun + SETTINGS.time("lost", use.way):

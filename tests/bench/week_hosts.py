@@ -117,6 +117,8 @@ class Host(Operator, SystemdHost):  # type: ignore[misc]
         (tree / "etc/resolv.conf").unlink(missing_ok=True)  # It may be a link to a file of this machine.
         (tree / "etc/resolv.conf").write_text(f"nameserver {machines.NETWORK}.254\n")  # This is the switch, which refuses all queries.
         (tree / "etc/hostname").write_text(f"{name}\n")
+        (tree / "etc/systemd/system/roster.service.d").mkdir()  # All hosts share one kernel, whose id for the boot never changes.
+        (tree / "etc/systemd/system/roster.service.d/boot.conf").write_text("[Service]\nBindReadOnlyPaths=/run/boot_id:/proc/sys/kernel/random/boot_id\n")
         for pattern in ("timers.target.wants/*", "getty.target.wants/*", "multi-user.target.wants/*"):
             for link in tree.glob(f"etc/systemd/system/{pattern}"):
                 link.unlink()
@@ -128,7 +130,7 @@ class Host(Operator, SystemdHost):  # type: ignore[misc]
                      "netns", str(self.pid))
         machines.run("ip", "link", "set", self.port, "master", "switch", "up")
         self.shell(f"""ip addr add {self.address}/24 dev eth0; ip link set eth0 up; ip route add default via {machines.NETWORK}.254
-            systemctl start multi-user.target""")
+            cat /proc/sys/kernel/random/uuid >/run/boot_id; systemctl start multi-user.target""")
 
     def shell(self, script: str) -> str:
         ran = self.run("env", "-i", "PATH=/usr/sbin:/usr/bin", "HOME=/root", "sh", "-ec", script, timeout=180)
