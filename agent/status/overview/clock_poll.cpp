@@ -15,6 +15,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <cstddef>
@@ -116,6 +117,12 @@ coord::Task<void> ClockPoll::poll(coord::Loop::Run run) {
     std::vector<std::string> paths;
     for (auto host = hosts_.begin(); host != hosts_.end() && paths.size() < asked_max; ++host)
         paths.push_back(clock_path(host->second));
+    // The questions are ephemeral, but a server's session may outlast thousands of hosts.
+    const auto asked_before = std::exchange(asked_, paths);
+    for (const auto& path : asked_before) {
+        if (std::ranges::count(paths, path) == 0) static_cast<void>(co_await client_.remove(path));
+        if (run.has_ended()) co_return;
+    }
     std::optional<Differences> ahead_ms = Differences();
     if (!paths.empty()) ahead_ms = co_await ask(paths, run);
     if (run.has_ended()) co_return;

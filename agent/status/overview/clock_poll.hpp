@@ -61,6 +61,7 @@ private:
     ServerClock* const server_;
     const std::chrono::milliseconds patience_;
     std::set<std::pair<bool, std::string>> hosts_;  // the others, servers first; only on a server
+    std::vector<std::string> asked_;                // the paths of the last poll
     std::int64_t step_ms_ = 0;                      // as of its last change
     coord::Backoff pauses_{std::chrono::seconds(1), std::chrono::minutes(1)};
     coord::Loop answering_;

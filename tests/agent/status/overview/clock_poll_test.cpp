@@ -75,5 +75,25 @@ TEST_F(ClockPollTest, a_server_whose_clock_differs_from_all_others_says_so_when_
     EXPECT_EQ(server.clock.now_ms(), SetClocks::noon_ms);
 }
 
+TEST_F(ClockPollTest, a_server_removes_its_question_to_a_host_that_has_left) {
+    const auto has_question = [this](const std::string& node) {
+        return static_cast<bool>(coord::run_task(io, one.client.exists("/roster/clock/" + node)));
+    };
+    const auto await_question = [&](const std::string& node, bool is_there) {
+        return coord::run_until(io, [&] {
+            server.poll.on_session_state(coord::SessionState::connected);
+            return has_question(node) == is_there;
+        });
+    };
+    ASSERT_TRUE(await_question("two", true));
+
+    auto left = support::publication(6);
+    left.nodes.push_back({.before = support::make_node("two", "10.0.0.1"), .after = nullptr});
+    server.poll.publish(left);
+
+    EXPECT_TRUE(await_question("two", false));
+    EXPECT_TRUE(has_question("one"));
+}
+
 }  // namespace
 }  // namespace agent::overview
