@@ -70,6 +70,7 @@ bool has_unit_that(bool (*is_so)(const CheckDefinition&, const CheckStatus&),
 }
 
 // An instance that has passed starts again with its unit, or if a check awaits its first result.
+// It also starts with a new znode, as after a boot, even if this host has not seen the old one go.
 // One that has failed stays failed until it passes, however often systemd starts it.
 void note_start(InstanceView& now, const InstanceView& before) {
     if (!now.is_starting()) return;
@@ -77,6 +78,7 @@ void note_start(InstanceView& now, const InstanceView& before) {
     if (!now.is_starting() || before.is_starting()) return;
     const bool has_failed = lasting_health(before.record.checks()) == Health::critical &&
                             !has_unit_that(is_unit_in_transition, before);
+    if (!has_failed && now.create_index != before.create_index) return;
     const auto checks = now.record.checks();
     const auto starts_anew = [&](const Check& check) {
         return (awaits_start(check.definition) && !has_failed) ||

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -25,9 +26,13 @@ protected:
         tree.settled(next(), coord::Zxid{zxid}, true, now);
     }
     coord::Zxid next() { return coord::Zxid{++zxid}; }
-    void put(const std::string& path, const std::string& data) {
+    // Without `created`, the znode is a new one.
+    void put(const std::string& path,
+             const std::string& data,
+             std::optional<coord::Zxid> created = std::nullopt) {
         coord::CachedZnode znode{path, data, {}};
-        znode.stat.czxid = znode.stat.mzxid = next();
+        znode.stat.mzxid = next();
+        znode.stat.czxid = created.value_or(znode.stat.mzxid);
         znode.stat.mtime = now_ms;
         if (path.starts_with(nodes_root)) return tree.put_node(znode);
         if (path.starts_with(registry::drained_root)) return tree.put_drained(znode);
@@ -259,6 +264,7 @@ TEST_F(CatalogTreeTest, knows_since_when_an_instance_is_in_its_state) {
 }
 
 TEST_F(CatalogTreeTest, an_instance_starts_until_its_checks_have_passed) {
+    auto created = next();
     const auto is_starting_with = [&](CheckStatus status) {
         InstanceRecord record;
         record.service.name = record.service.id = "web";
@@ -267,7 +273,7 @@ TEST_F(CatalogTreeTest, an_instance_starts_until_its_checks_have_passed) {
         check.status = std::move(status);
         check.definition.id = "port";
         check.definition.kind = CheckKind::tcp;
-        put("/services/web/web@host1", encode(record));
+        put("/services/web/web@host1", encode(record), created);
         settle();
         return tree.find_service("web")->instances[0].is_starting();
     };
@@ -277,9 +283,19 @@ TEST_F(CatalogTreeTest, an_instance_starts_until_its_checks_have_passed) {
     EXPECT_FALSE(is_starting_with({Health::passing, "open"}));
     EXPECT_FALSE(is_starting_with({Health::critical, "refused"}));
     EXPECT_TRUE(is_starting_with({})) << "the check has begun anew";
+
+    EXPECT_FALSE(is_starting_with({Health::passing, "open"}));
+    created = next();
+    EXPECT_TRUE(is_starting_with({Health::critical, "refused"})) << "its host has booted";
+
+    EXPECT_FALSE(is_starting_with({Health::passing, "open"}));
+    EXPECT_FALSE(is_starting_with({Health::critical, "refused"}));
+    created = next();
+    EXPECT_FALSE(is_starting_with({Health::critical, "refused"})) << "it had failed before";
 }
 
 TEST_F(CatalogTreeTest, a_unit_that_fails_again_and_again_does_not_count_as_starting) {
+    const auto created = next();
     // Without an output, the unit is active, but does not listen yet.
     const auto is_starting_with = [&](const std::string& output) {
         InstanceRecord record;
@@ -294,7 +310,7 @@ TEST_F(CatalogTreeTest, a_unit_that_fails_again_and_again_does_not_count_as_star
             check.definition.kind = CheckKind::systemd;
             check.definition.systemd = "web.service";
         }
-        put("/services/web/web@host1", encode(record));
+        put("/services/web/web@host1", encode(record), created);
         settle();
         return tree.find_service("web")->instances[0].is_starting();
     };
