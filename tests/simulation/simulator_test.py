@@ -850,6 +850,33 @@ class Mended(unittest.TestCase):
             with self.subTest(seconds=seconds, agent=agent):
                 self.assert_script_holds(script, 40, hosts=2)
 
+    def test_the_result_of_a_check_outlasts_a_restart_of_the_agent_but_not_a_boot(self):
+        async def script(turn):
+            async def compare(status):
+                turn.world.compare("the check", (await host.read("/v1/agent/checks"))["service:slow"]["Status"], status)
+
+            host, listener = turn.site.hosts[-1], turn.world.simulator.add_receiver(lambda *_: None)
+            with turn.world.fault("host", None), faults.host_fault(turn.world, [host]):
+                turn.world.simulator.call("listen", id=listener, host=host.name, port=9999, responses={"/": ""})
+                check = {"TCP": f"{host.address}:9999", "Interval": "1000h", "Status": "passing"}
+                await host.ask("PUT", "/v1/agent/service/register", json.dumps({"Name": "slow", "Port": 9999, "Check": check}))
+                await asyncio.sleep(5)
+                await compare("passing")
+                turn.world.simulator.call("close", id=listener, host=host.name, port=9999)
+                if boots:
+                    host.power_off()
+                else:
+                    await host.stop_agent(leaves=False)
+                await asyncio.sleep(2)
+                host.power_on()
+                await asyncio.sleep(5)
+                await compare("critical" if boots else "passing")
+                await host.ask("PUT", "/v1/agent/service/deregister/slow")
+
+        for boots in (False, True):
+            with self.subTest(boots=boots):
+                self.assert_script_holds(script, 25, hosts=2)
+
     def test_a_saved_catalog_still_holds_a_lost_instance_after_the_clock_has_stepped_by_a_day(self):
         async def script(turn):
             _, lost, host = turn.site.hosts

@@ -165,7 +165,9 @@ public:
     // cannot read, and returns the reasons. Afterwards every path is in take_changes().
     void each_line(const std::function<void(std::string_view, std::string_view)>& write) const;
     [[nodiscard]] std::optional<std::string> line(const std::string& key) const;
-    std::vector<std::string> restore(const std::map<std::string, std::string>& lines);
+    // After a boot, the checks of programs that listen on this host have no result yet.
+    std::vector<std::string> restore(const std::map<std::string, std::string>& lines,
+                                     bool has_booted = false);
 
     [[nodiscard]] const LocalServices& services() const { return services_; }
     [[nodiscard]] const LocalChecks& checks() const { return checks_; }
@@ -218,7 +220,7 @@ private:
 
     // Return an error text; empty if the line is valid.
     std::string restore_service(const std::string& key, std::string_view text);
-    std::string restore_check(const std::string& key, std::string_view text);
+    std::string restore_check(const std::string& key, std::string_view text, bool has_booted);
 
     NodeRecord node_;  // with its checks and its drain
     Drained drained_;

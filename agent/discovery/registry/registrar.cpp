@@ -28,11 +28,11 @@ void Registrar::start() {
     auto& state = *state_;
     assert(state.owner.here());
     const host::SavedTime now{state.options.clock_ms(), state.options.boot_clock()};
-    state.saved_at =
-        std::chrono::steady_clock::now() - host::last_written(state.file_path()).age_at(now);
+    const auto saved = host::last_written(state.file_path());
+    state.saved_at = std::chrono::steady_clock::now() - saved.age_at(now);
     const auto lines = state.file.load();
     state.drained_known = !lines.empty();
-    for (const auto& fault : state.registrations.restore(lines))
+    for (const auto& fault : state.registrations.restore(lines, saved.is_of_earlier_boot(now)))
         state.unrestored.raise(fmt::format("registration not restored why=\"{}\"", fault),
                                std::chrono::hours(1));
     // Before the first comparison: after a restart the znodes of the session may still exist.
