@@ -43,9 +43,9 @@ OUTAGE = 55  # of a host: long enough for its alert
 PROMOTION = 5  # from the loss of a primary to the promotion of its replica
 # A program that stops may drop the request that is just arriving on an open connection. The table counts it, but Roster promises nothing.
 ENDED_BY_PROGRAM = ("CANCELLED", "empty response", "Connection reset by peer")
-MEASURES = {"memory, MB": "awk '/^RssAnon/ { print $2 * 1024 / 1e6 }' /proc/$pid/status", "descriptors": "ls /proc/$pid/fd | wc -l",
-            "threads": "ls /proc/$pid/task | wc -l", "files": "find /var/lib/roster /run/roster ! -type d | wc -l",
-            "files, MB": "du -sB1 /var/lib/roster | awk '{ print $1 / 1e6 }'"}
+OF_PROCESS = {"memory, MB": "awk '/^RssAnon/ { print $2 * 1024 / 1e6 }' /proc/$pid/status", "descriptors": "ls /proc/$pid/fd | wc -l",
+              "threads": "ls /proc/$pid/task | wc -l"}
+OF_DISK = {"files": "find /var/lib/roster /run/roster ! -type d | wc -l", "files, MB": "du -sB1 /var/lib/roster | awk '{ print $1 / 1e6 }'"}
 
 
 class Defaults(Settings):  # type: ignore[misc]
@@ -99,8 +99,11 @@ class Week(outage_script.Script):  # type: ignore[misc]
         if not self.wait(lambda: self.fleet.is_calm(ended), 60):
             self.troubles.append(f"not all is well afterwards: {self.edge.roster('status', fails=None).stdout}")
         self.troubles += [f"the agent of {host.name} has crashed" for host in self.fleet.hosts.values()
-                          if "Failed with result" in host.shell("journalctl -b UNIT=roster.service UNIT=roster-host.service")]
+                          if "Failed with result" in host.shell("journalctl UNIT=roster.service UNIT=roster-host.service")]
         self.collect()
+        dropped = collections.Counter(kind_of(request) for request in step.history.requests if request.error and request.event == "unchecked")
+        self.troubles += [f"{kind} has lost {count} requests, which is more than one for each stop" for kind, count in dropped.items()
+                          if count > (len(self.fleet.of_kind("app")) if step.name == "rolling deployment" else 1)]
         violations = judge(step.history) + [Violation(outage_script.STUCK, 1, trouble) for trouble in self.troubles]
         if step.history.alerts and not step.faults:
             violations.append(Violation(FALSE_ALARM, 1, f"planned work has sent an alert: {step.history.alerts[0].finding}"))
@@ -220,9 +223,10 @@ class Week(outage_script.Script):  # type: ignore[misc]
 
     def measure(self) -> dict[str, float]:
         found: dict[str, float] = {}
-        for host in (self.spared, self.edge):
-            said = host.shell("\n".join(["pid=$(systemctl show -P MainPID roster)", *MEASURES.values()]))
-            found |= {f"{host.name}: {name}": float(value) for name, value in zip(MEASURES, said.split(), strict=True)}
+        for title, host, unit, measures in (("server", self.spared, "roster", OF_PROCESS | OF_DISK), ("edge1", self.edge, "roster", OF_PROCESS | OF_DISK),
+                                            ("edge1's root helper", self.edge, "roster-host", OF_PROCESS)):
+            said = host.shell("\n".join([f"pid=$(systemctl show -P MainPID {unit})", *measures.values()]))
+            found |= {f"{title}: {name}": float(value) for name, value in zip(measures, said.split(), strict=True)}
         return found | {"znodes": metric(self.spared, "roster_coord_znodes")}
 
 
@@ -275,7 +279,9 @@ def play(week: Week, options: argparse.Namespace) -> int:
                 (options.logs / f"{week.day + 1}-{kind}-{host.name}.log").write_text(host.shell("journalctl -o short-precise"))
         if kind == QUIET:
             sizes.append(week.measure())
-        if not week.fleet.is_calm(0):
+        if not week.wait(lambda: week.fleet.is_calm(0), 10):
+            print("  VIOLATION: the fleet has not recovered, so the week ends here")
+            count += 1
             break
         del week.fleet.requests[:-2000], week.fleet.statuses[:-200]
     print("\nA cell has the failed requests of all such events, and the longest time between two successful requests, in seconds.")

@@ -15,12 +15,14 @@ import outage_clients
 import psycopg2
 
 Reply = tuple[str, bytes]
-WRITE = "update visits set count = count + 1 returning 'db'"  # A replica refuses it.
+WRITE = "update visits set count = count + 1 returning count"  # A replica refuses it.
+LAG = 50  # A promoted replica lacks fewer writes than this, and a former primary lacks many more.
 QUERIES = concurrent.futures.ThreadPoolExecutor()
 
 
 class Client(outage_clients.Client):  # type: ignore[misc]
     connection: Any = None  # of gRPC or of PostgreSQL
+    count = 0  # the highest that this client has seen
     query: concurrent.futures.Future[Reply] | None = None
 
     def call(self, target: str) -> Reply:
@@ -45,7 +47,9 @@ class Client(outage_clients.Client):  # type: ignore[misc]
             self.connection.autocommit = True
             with self.connection.cursor() as cursor:
                 cursor.execute(statement)
-                return "200", cursor.fetchone()[0].encode()
+                count = cursor.fetchone()[0]
+            self.count = max(self.count, count)
+            return "written to the former primary" if statement == WRITE and count < self.count - LAG else "200", self.body.encode()
         except psycopg2.Error as error:
             keeps_connection = False
             return " ".join(str(error).split())[:150], b""
@@ -71,7 +75,7 @@ class Client(outage_clients.Client):  # type: ignore[misc]
         return self.ask_database("virtual", WRITE, keeps_connection=True)
 
     def read_virtual(self) -> Reply:
-        return self.ask_database("virtual", "select 'db' from visits")
+        return self.ask_database("virtual", "select count from visits")
 
 
 if __name__ == "__main__":
