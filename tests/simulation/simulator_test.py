@@ -850,32 +850,42 @@ class Mended(unittest.TestCase):
             with self.subTest(seconds=seconds, agent=agent):
                 self.assert_script_holds(script, 40, hosts=2)
 
-    def test_the_result_of_a_check_outlasts_a_restart_of_the_agent_but_not_a_boot(self):
+    def test_after_a_boot_an_instance_gets_clients_only_when_it_is_ready(self):
         async def script(turn):
-            async def compare(status):
-                turn.world.compare("the check", (await host.read("/v1/agent/checks"))["service:slow"]["Status"], status)
+            def listen(status):
+                response = f"HTTP/1.1 {status} X\r\nContent-Length: 0\r\n\r\n"
+                turn.world.simulator.call("listen", id=listener, host=host.name, port=9999, responses={"/": response})
+
+            async def compare(seconds, count):
+                await asyncio.sleep(seconds)
+                turn.world.compare("the healthy instances", len(await turn.site.hosts[0].read("/v1/health/service/slow?passing")), count)
 
             host, listener = turn.site.hosts[-1], turn.world.simulator.add_receiver(lambda *_: None)
-            with turn.world.fault("host", None), faults.host_fault(turn.world, [host]):
-                turn.world.simulator.call("listen", id=listener, host=host.name, port=9999, responses={"/": ""})
-                check = {"TCP": f"{host.address}:9999", "Interval": "1000h", "Status": "passing"}
+            with turn.world.fault("host", {"slow"}), faults.host_fault(turn.world, [host]):
+                listen(200)
+                check = {"HTTP": f"http://{host.address}:9999/", "Interval": "1000h"}
                 await host.ask("PUT", "/v1/agent/service/register", json.dumps({"Name": "slow", "Port": 9999, "Check": check}))
-                await asyncio.sleep(5)
-                await compare("passing")
+                await compare(5, 1)
                 turn.world.simulator.call("close", id=listener, host=host.name, port=9999)
                 if boots:
                     host.power_off()
                 else:
                     await host.stop_agent(leaves=False)
                 await asyncio.sleep(2)
+                if listens_first:
+                    listen(503)
                 host.power_on()
                 await asyncio.sleep(5)
-                await compare("critical" if boots else "passing")
+                listen(503)
+                await compare(5, 0 if boots else 1)
+                await compare(55, 0 if boots else 1)
+                listen(200)
+                await compare(3, 1)
                 await host.ask("PUT", "/v1/agent/service/deregister/slow")
 
-        for boots in (False, True):
-            with self.subTest(boots=boots):
-                self.assert_script_holds(script, 25, hosts=2)
+        for boots, listens_first in ((True, True), (True, False), (False, True)):
+            with self.subTest(boots=boots, listens_first=listens_first):
+                self.assert_script_holds(script, 90, hosts=2)
 
     def test_a_saved_catalog_still_holds_a_lost_instance_after_the_clock_has_stepped_by_a_day(self):
         async def script(turn):

@@ -61,12 +61,19 @@ void ReachWatch::start() {
         watching_.wake();
     });
     if (options_.watches_listeners) watching_.start_asleep();
+    looking_.start();
+    started_ = std::chrono::steady_clock::now();
+    for (const auto& [id, service] : registrar_.services())
+        if (registrar_.has_booted() && service.seen_port.was_open) from_earlier_boot_.insert(id);
     // Before the registrar writes: a program may have died while no agent ran.
     network();
     watch_listeners();
     if (!options_.watches_listeners)
         for (const auto& [id, service] : registrar_.services()) registrar_.set_seen_port(id, {});
-    looking_.start();
+    for (const auto& id : std::set(from_earlier_boot_)) {
+        const auto service = registrar_.services().get(id);
+        if (service && is_listening(service->seen_port)) follow_first_start(id);
+    }
 }
 
 void ReachWatch::stop() {
@@ -182,6 +189,7 @@ void ReachWatch::review_ports() {
     for (const auto& [id, seen] : changes) {
         const auto before = services.at(id).seen_port;
         log_port(id, before, seen);
+        if (is_listening(seen)) follow_first_start(id);
         registrar_.set_seen_port(id, seen);
         if (!is_listening(seen) || is_listening(before)) continue;
         const auto check_ids = registrar_.checks_of(id);
@@ -316,7 +324,13 @@ void ReachWatch::judge_suspect(const std::string& id,
     tell(id);
 }
 
-// ---- the start of a unit
+// ---- the start of a program
+
+// A program may listen long before it is ready, and a result from before the boot says nothing.
+void ReachWatch::follow_first_start(const std::string& id) {
+    if (from_earlier_boot_.erase(id) == 0 || starts_.contains(id)) return;
+    if (!registrar_.checks_of(id).empty()) unit_started(id, started_);
+}
 
 void ReachWatch::unit_started(const std::string& service_id, Time since) {
     const auto known = starts_.find(service_id);

@@ -7,9 +7,10 @@
 // Thread:  agent.
 // Holds:   an instance that was seen listening here is out while it does not: see ClosedPorts. Any
 //          other is not out if it accepts a connection at its published address, whatever the list
-//          says: NAT leads there. After its unit has started, an instance is out until it listens
-//          and each of its checks has a new result. If its port has never been seen open, it is out
-//          for `patience` only, and is a problem then: NAT may work for other hosts alone.
+//          says: NAT leads there. After its unit has started, or its host has booted, an instance is
+//          out until it listens and each of its checks has a new result. If its port has never been
+//          seen open, it is out for `patience` only, and is a problem then: NAT may work for other
+//          hosts alone.
 // Fails:   while the kernel gives no list, all verdicts stay, and that is a problem.
 
 #include "agent/base/host/clocks.hpp"
@@ -88,6 +89,7 @@ private:
     // Returns null if the kernel gives no list.
     const HostNetwork* network();
     coord::Task<bool> accepts(net::HostPort at);
+    void follow_first_start(const std::string& id);
     coord::Task<void> follow_start(coord::Loop::Run run, std::string id, Time since);
     coord::Task<std::string> find_listener_fault(std::string id, bool is_patient);
     coord::Task<std::string> find_old_result(std::string id, Time since);
@@ -112,6 +114,8 @@ private:
     std::set<std::string> unexamined_;
     Time all_due_;                       // the next look at all services; max() during one
     std::set<std::uint16_t> seen_open_;  // ports of services
+    Time started_;
+    std::set<std::string> from_earlier_boot_;  // services that have not listened since the boot
     // By service id.
     std::map<std::string, Start> starts_;
     std::map<std::string, std::string> faults_;

@@ -165,9 +165,7 @@ public:
     // cannot read, and returns the reasons. Afterwards every path is in take_changes().
     void each_line(const std::function<void(std::string_view, std::string_view)>& write) const;
     [[nodiscard]] std::optional<std::string> line(const std::string& key) const;
-    // After a boot, the checks of programs that listen on this host have no result yet.
-    std::vector<std::string> restore(const std::map<std::string, std::string>& lines,
-                                     bool has_booted = false);
+    std::vector<std::string> restore(const std::map<std::string, std::string>& lines);
 
     [[nodiscard]] const LocalServices& services() const { return services_; }
     [[nodiscard]] const LocalChecks& checks() const { return checks_; }
@@ -220,7 +218,7 @@ private:
 
     // Return an error text; empty if the line is valid.
     std::string restore_service(const std::string& key, std::string_view text);
-    std::string restore_check(const std::string& key, std::string_view text, bool has_booted);
+    std::string restore_check(const std::string& key, std::string_view text);
 
     NodeRecord node_;  // with its checks and its drain
     Drained drained_;

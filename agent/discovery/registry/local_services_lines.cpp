@@ -64,8 +64,7 @@ std::optional<std::string> Registrations::line(const std::string& key) const {
     return drained_.empty() ? std::nullopt : std::optional(encode(drained_));
 }
 
-std::vector<std::string> Registrations::restore(const std::map<std::string, std::string>& lines,
-                                                bool has_booted) {
+std::vector<std::string> Registrations::restore(const std::map<std::string, std::string>& lines) {
     std::vector<std::string> faults;
     // The line stays in the file: a later release may have written it.
     const auto note = [&](const std::string& key, const std::string& fault) {
@@ -76,7 +75,7 @@ std::vector<std::string> Registrations::restore(const std::map<std::string, std:
         if (key.starts_with(service_key)) note(key, restore_service(key, text));
     }
     for (const auto& [key, text] : lines) {
-        if (key.starts_with(check_key)) note(key, restore_check(key, text, has_booted));
+        if (key.starts_with(check_key)) note(key, restore_check(key, text));
         if (key.starts_with(leaving_key)) leaving_.insert(key.substr(leaving_key.size()));
         std::vector<std::string> changed;
         if (key.starts_with(recent_drain_key)) note(key, apply_recent(text, drained_, changed));
@@ -116,8 +115,7 @@ std::string Registrations::restore_service(const std::string& key, std::string_v
     return {};
 }
 
-std::string
-Registrations::restore_check(const std::string& key, std::string_view text, bool has_booted) {
+std::string Registrations::restore_check(const std::string& key, std::string_view text) {
     auto saved = decode_check(text);
     if (!saved.value) return saved.error;
     auto& [check, reported] = *saved.value;
@@ -127,13 +125,6 @@ Registrations::restore_check(const std::string& key, std::string_view text, bool
     if (!service_id.empty() && !services_.contains(service_id)) {
         outdated_.insert(key);
         return {};
-    }
-    // A program may listen long before it is ready. When its port opens, a failed check is repeated
-    // early. RoleKeeper decides about the tags of checks.
-    if (has_booted && is_polled(check.definition.kind) && check.definition.tag.empty() &&
-        !service_id.empty() && services_.at(service_id).seen_port.was_open) {
-        check.status = {};
-        outdated_.insert(key);
     }
     attach(check.definition);
     if (reported.day_ms > 0) ttl_since_[id] = reported;

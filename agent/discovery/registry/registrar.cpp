@@ -30,9 +30,10 @@ void Registrar::start() {
     const host::SavedTime now{state.options.clock_ms(), state.options.boot_clock()};
     const auto saved = host::last_written(state.file_path());
     state.saved_at = std::chrono::steady_clock::now() - saved.age_at(now);
+    state.has_booted = saved.is_of_earlier_boot(now);
     const auto lines = state.file.load();
     state.drained_known = !lines.empty();
-    for (const auto& fault : state.registrations.restore(lines, saved.is_of_earlier_boot(now)))
+    for (const auto& fault : state.registrations.restore(lines))
         state.unrestored.raise(fmt::format("registration not restored why=\"{}\"", fault),
                                std::chrono::hours(1));
     // Before the first comparison: after a restart the znodes of the session may still exist.
@@ -392,6 +393,8 @@ const LocalServices& Registrar::services() const { return state_->registrations.
 const LocalChecks& Registrar::checks() const { return state_->registrations.checks(); }
 
 std::chrono::steady_clock::time_point Registrar::saved_at() const { return state_->saved_at; }
+
+bool Registrar::has_booted() const { return state_->has_booted; }
 
 const NodeRecord& Registrar::node() const { return state_->registrations.node(); }
 

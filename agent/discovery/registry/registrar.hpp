@@ -176,6 +176,8 @@ public:
     [[nodiscard]] std::vector<std::string> checks_of(const std::string& service_id) const;  // ids
     // When the registrations that start() has restored were last saved; 0: there were none.
     [[nodiscard]] std::chrono::steady_clock::time_point saved_at() const;
+    // Whether the host has booted since then.
+    [[nodiscard]] bool has_booted() const;
     [[nodiscard]] const NodeRecord& node() const;
     [[nodiscard]] const Drained& drained() const;  // on this host
     // Whether anything is drained on that host, even while its agent is not running.

@@ -56,6 +56,7 @@ struct Registrar::State : std::enable_shared_from_this<Registrar::State> {
     bool is_shutting_down = false;
     bool host_stays_up = false;
     std::chrono::steady_clock::time_point saved_at;
+    bool has_booted = false;
     bool drains_confirmed = true;
     coord::SessionState session = coord::SessionState::connecting;
     // Nothing is written until then: a drained service must never appear in an answer.

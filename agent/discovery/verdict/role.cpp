@@ -113,7 +113,7 @@ void review_replaced(Role& role, const Holders& holders, Role::Time now) {
 bool awaits_replica(const RoleRecord& role, const catalog::Instances& instances) {
     const auto is_back = [&](const InstanceView& instance) {
         return std::ranges::count(role.replicas, instance.record.znode()) > 0 &&
-               !instance.is_held() && !instance.is_starting() && !is_waiting(instance, role.tag);
+               !instance.is_held() && !is_waiting(instance, role.tag);
     };
     return std::cmp_less(std::ranges::count_if(instances, is_back), role.replicas.size());
 }

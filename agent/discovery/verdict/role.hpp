@@ -70,8 +70,8 @@ struct Role {
     std::optional<Time> settles_at = {};
 };
 
-// Whether one of the replicas is absent, starts, or waits for the tag. It may have been promoted
-// while the holder was away, and its agent may be returning too.
+// Whether one of the replicas is absent, or waits for the tag. It may have been promoted while the
+// holder was away, and its agent may be returning too.
 bool awaits_replica(const RoleRecord& role, const catalog::Instances& instances);
 
 // Updates the role by a current view of its service.

@@ -16,7 +16,7 @@ namespace {
 // An instance "db" on each host. The role is that of the one on host "b".
 class RoleTest : public testing::Test {
 protected:
-    enum class Is : std::uint8_t { replica, primary, waiting, failing_primary, starting };
+    enum class Is : std::uint8_t { replica, primary, waiting, failing_primary };
     struct On {
         std::string host;
         Is state;
@@ -30,12 +30,9 @@ protected:
         check.tag = "Primary";
         status =
             shown_status(check, {on.state == Is::replica ? Health::critical : Health::passing, ""});
-        if (on.state != Is::waiting && on.state != Is::starting)
-            apply_tag_checks(record.checks, record.service.tags);
+        if (on.state != Is::waiting) apply_tag_checks(record.checks, record.service.tags);
         catalog::InstanceView instance{PackedRecord(record)};
-        instance.set(catalog::Reason::failed,
-                     on.state == Is::failing_primary || on.state == Is::starting);
-        instance.set(catalog::Reason::starting, on.state == Is::starting);
+        instance.set(catalog::Reason::failed, on.state == Is::failing_primary);
         return instance;
     }
     // Returns whether the tag is withheld.
@@ -71,7 +68,7 @@ TEST_F(RoleTest, is_replaced_while_its_program_still_starts) {
     EXPECT_TRUE(see({{"b", Is::replica}, {"c", Is::primary}}));
 }
 
-TEST_F(RoleTest, awaits_a_replica_that_is_absent_starts_or_claims_the_role) {
+TEST_F(RoleTest, awaits_a_replica_that_is_absent_or_claims_the_role) {
     see({{"a", Is::waiting}, {"b", Is::primary}, {"c", Is::replica}});
     const auto awaits = [this](const On& other) {
         return awaits_replica(role.record,
@@ -80,7 +77,6 @@ TEST_F(RoleTest, awaits_a_replica_that_is_absent_starts_or_claims_the_role) {
 
     EXPECT_TRUE(awaits({"d", Is::replica}));
     EXPECT_TRUE(awaits({"c", Is::waiting}));
-    EXPECT_TRUE(awaits({"c", Is::starting}));
     EXPECT_FALSE(awaits({"c", Is::replica}));
     EXPECT_FALSE(awaits({"c", Is::primary}));
 }
