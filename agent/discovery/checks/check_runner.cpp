@@ -122,7 +122,8 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
     void put(const Check& check) {
         const auto definition = effective(check.definition);
         const auto known = slots.find(definition.id);
-        if (known != slots.end() && known->second->definition.unpack() == definition) return;
+        const bool is_known = known != slots.end();
+        if (is_known && known->second->definition.unpack() == definition) return;
         remove(definition.id);
         const auto raised = describe_raised_times(check.definition);
         if (!raised.empty())
@@ -135,7 +136,7 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
             io, definition, CheckState(definition, found_status(check), Clock::now()));
         slots.emplace(slot->id, slot);
         counters.checks.set(slots.size());
-        begin(slot);
+        begin(slot, slot->state.has_run() && !is_known);
     }
 
     bool suspend(const std::string& id) {
@@ -159,13 +160,14 @@ struct CheckRunner::State : std::enable_shared_from_this<State> {
         return definition;
     }
 
-    void begin(const SlotPtr& slot) {
+    // A result does not count if it was found with another definition.
+    void begin(const SlotPtr& slot, bool has_result) {
         if (is_polled(slot->kind) && slot->is_for_tag)
             run_after(
                 slot,
                 milliseconds(0));  // The role that was saved may be another instance's by now.
         else if (is_polled(slot->kind))
-            run_after(slot, first_delay(slot->period, slot->state.has_run(), chance()));
+            run_after(slot, first_delay(slot->period, has_result, chance()));
         else
             await_report(slot, options.ttl_left ? options.ttl_left(slot->id) : slot->period);
         watch_critical(slot);

@@ -156,12 +156,15 @@ TEST_F(CheckRunner, a_check_that_is_removed_is_not_reported_any_more) {
     EXPECT_EQ(metric("roster_checks"), 0);
 }
 
-TEST_F(CheckRunner, a_changed_definition_starts_anew) {
+TEST_F(CheckRunner, a_changed_definition_runs_without_waiting_for_its_interval) {
     start();
     set_checks({script("c", "true")});
     ASSERT_TRUE(wait([&] { return health("c") == Health::passing; }));
 
-    set_checks({script("c", "false")});
+    auto changed = script("c", "false");
+    changed.definition.interval = std::chrono::hours(1'000);
+    changed.status = {Health::passing, "the result of the earlier definition"};
+    set_checks({changed});
 
     EXPECT_TRUE(wait([&] { return health("c") == Health::warning; }));
 }
