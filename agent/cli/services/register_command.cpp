@@ -247,7 +247,7 @@ Examples:
   roster register web --port 8080
   roster register web --port 8080 --check-http localhost:8080/health
   roster register --unit web --port 8080
-  roster register --unit db --check-command pg_isready --interval 2s
+  roster register --unit db --check-command 'pg_isready || exit 2' --interval 2s
   roster register services.toml)");
     const auto options = std::make_shared<RegisterOptions>();
     add_service_flags(*command, options->service);
