@@ -248,9 +248,10 @@ void add_pushing(CLI::App& command, FilesOptions& options) {
 all hosts agree, and is withdrawn again if a host fails to reload. The push
 continues if you interrupt this command; 'roster jobs cancel' stops it.
 
-Exits with 0 if the version is active, with 1 if no file was touched, and with
-5 if the version was withdrawn. The exit code is 6 if hosts stopped answering
-after they had agreed, and 75 if --wait has run out.)");
+Exits with 0 if the version is active, with 1 if no file was touched, with 4 if
+no host takes the set, and with 5 if the version was withdrawn. The exit code is
+6 if hosts stopped answering after they had agreed, and 75 if --wait has run
+out.)");
     command.add_flag("--overwrite",
                      options.overwrites,
                      "Replace files that were edited by hand, and set the edited files aside");
