@@ -15,7 +15,7 @@ from faults import has_no_drain, hold_failing_reloads, host_fault, list_site_nam
 from outage_judge import ANY, COPY_TIME, Fault, Reading, Write
 from simulator import Result
 from steps import Impossible, Turn, step
-from world import DEPLOYED, Host, Instance
+from world import DEPLOYED, Host, Instance, Site
 
 COMMANDS = ("drain", "undrain", "expect", "kv", "register", "deregister", "jobs run", "files push", "invite", "join", "members revoke", "snapshot save",
             "snapshot restore", "sites invite", "sites join", "sites remove", "sites failover", "authority replace", "authority save",
@@ -416,6 +416,17 @@ async def restore(turn: Turn) -> None:
     await start_core_anew(turn, first, saved, younger, "snapshot", "restore", backup, "--force")
 
 
+async def link_again(turn: Turn, site: Site, other: Site) -> None:
+    turn.world.history.writes.append(Write((site.name, "link", other.name), True, turn.world.now))
+    while True:
+        invited = await order(turn, fleet.find_console(site), "sites", "invite")
+        if not invited.code and not (await write(turn, fleet.find_console(other), [("link", site.name)], True, "sites", "join", invited.out.strip())).code:
+            break
+        await asyncio.sleep(3)
+    site.links[other] = other.links[site] = True
+    site.links_changed = turn.world.now
+
+
 async def start_core_anew(turn: Turn, first: Host, saved: float, younger: list[Host], *command: str) -> None:
     """The command gives the first server the data of the time `saved`. The younger hosts have joined since."""
     site, world = turn.site, turn.world
@@ -439,6 +450,8 @@ async def start_core_anew(turn: Turn, first: Host, saved: float, younger: list[H
         await asyncio.gather(*map(fleet.join_again, younger))
         for host in site.servers + younger:
             host.is_taken = False
+        for other in [other for other, is_linked in site.links.items() if is_linked and (site.name, "link", other.name) in later]:
+            await link_again(turn, site, other)
     changed_since = {write.key[1:] for write in world.history.writes if write.key[0] == site.name}
     for instance in programs(turn):
         if instance.is_drained is False and any(write.key[1:] == ("drain", instance.id) and write.ended > saved for write in world.history.writes):

@@ -380,6 +380,22 @@ class Mended(unittest.TestCase):
         with mock.patch.dict(KINDS, script=script):
             self.assert_holds(make(("script", 20, 60, 0), sites=((2, 1), (2, 1)), features=["failover", "consul"]), "problem site_lost")
 
+    @always("once")
+    def test_sites_can_be_linked_again_after_a_restore_has_taken_their_new_link_back(self):
+        async def script(turn):
+            restoring = turn.world.simulator.spawn(commands.restore(turn))
+            await asyncio.sleep(3)
+            east, west = turn.world.sites
+            with turn.world.fault("site", None):
+                await sites.unlink(turn, east, west)
+                await sites.unlink(turn, west, east)
+                await commands.link_again(turn, west, east)  # At first, east had invited west.
+            await restoring
+
+        with mock.patch.dict(KINDS, script=script):
+            story = self.assert_holds(make(("script", 1, 20, 0), sites=((1, 1), (1, 1))), "command snapshot restore once")
+        self.assert_told(story, "roster sites join", times=2)
+
     def test_a_copy_of_a_site_does_not_take_its_link(self):
         with always("once"):
             self.assert_holds(make(("restore_drill", 1, 60, 0), sites=((1, 1), (1, 1)), features=["failover", "invited"]), "problem site_second_caller")

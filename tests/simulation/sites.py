@@ -6,10 +6,9 @@ import shutil
 
 import fleet
 import truth
-from commands import console, order, write
+from commands import console, link_again, order, write
 from comparisons import find_ledger_sites, may_differ
 from faults import both_ways, cut_power, hold_rules, list_site_names, names_of, open_few_ports, programs
-from outage_judge import Write
 from steps import Impossible, Turn, step
 from world import CORE_PORT, Host, Rule, Site
 
@@ -96,17 +95,6 @@ async def change_rule(turn: Turn) -> None:
 
 async def unlink(turn: Turn, site: Site, other: Site) -> None:
     await fleet.remove(lambda: write(turn, fleet.find_console(site), [("link", other.name)], False, "sites", "remove", other.name))
-
-
-async def link_again(turn: Turn, site: Site, other: Site) -> None:
-    turn.world.history.writes.append(Write((site.name, "link", other.name), True, turn.world.now))
-    while True:
-        invited = await order(turn, fleet.find_console(site), "sites", "invite")
-        if not invited.code and not (await write(turn, fleet.find_console(other), [("link", site.name)], True, "sites", "join", invited.out.strip())).code:
-            break
-        await asyncio.sleep(3)
-    site.links[other] = other.links[site] = True
-    site.links_changed = turn.world.now
 
 
 @step("sites")
