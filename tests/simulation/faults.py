@@ -403,6 +403,8 @@ async def step_clock(turn: Turn, stepping: Host | Site, seconds: int) -> None:
         turn.tell(f"the clock of {stepping.name} steps by {seconds} s")
         for change in (seconds, -seconds):
             stepping.clock_error += change
+            if stepping is site and change > 0:
+                site.clock_advanced = world.now
             for host in world.hosts:
                 host.apply()
             if change == seconds:

@@ -11,7 +11,7 @@ import truth
 from clients import Client, contend_for_lock
 from comparisons import watch_active_site, watch_exclusive_name, watch_primary, watch_printer, watch_status
 from guarantees import DEFAULTS
-from outage_judge import Alert
+from outage_judge import Alert, Fault
 from simulator import Result
 from world import DEPLOYED, Host, Instance, Site, World
 
@@ -24,6 +24,7 @@ UPSTREAMS = ("upstreams\n{{#services}}{{#instances}}{{^draining}}{{name}} {{addr
 RECOVERY = 30  # seconds for which a job waits for the services of a host
 WARM_UP = 12  # seconds
 CHECK_TIMEOUT = 10  # the default of an HTTP check
+STEP_FOLLOWED_WITHIN = 10  # seconds in which a server learns that all other clocks have stepped too
 NOT_FOUND = 4
 UPDATE_SECRET = b"signs the updates of the leases."
 DONE = Result(0, "", "")
@@ -157,8 +158,11 @@ async def join(host: Host, run: Run = Host.roster) -> None:
         if world.has("invited") or host not in site.servers:
             host.token = (await persist(lambda: run(find_console(site), "invite", *["--server"] * (host in site.servers)))).out.strip()
             (host.folder / "token").write_text(host.token)
+        invited = world.now
         if await use_token(host, run):
             break
+        if site.clock_advanced > invited - STEP_FOLLOWED_WITHIN:  # The token has expired, and the servers rightly report that they refuse it.
+            world.history.faults.append(Fault("host", invited, world.now, {server.node for server in site.servers}))
         if host not in site.servers:
             await remove(lambda: find_console(site).roster("members", "revoke", host.name))
             await forget_cluster(host)

@@ -33,6 +33,7 @@ class Site:
         self.printer: Host | None = None  # a machine without an agent
         self.addresses = (f"10.0.{number}.{last}" for last in range(1, 255))
         self.clock_error = 0  # that all its hosts share
+        self.clock_advanced = -math.inf  # when that clock has last stepped forward
         self.has_stand_by = False  # One of its servers may have no vote.
         self.core_changed = 0.0  # when something last happened to a server
         self.without_core: Fault | None = None
