@@ -7,6 +7,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/gate/permit.hpp"
+#include "agent/discovery/gate/planned_work.hpp"
 #include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/overview/excuse.hpp"
 #include "agent/status/overview/overview.hpp"
@@ -88,7 +89,10 @@ void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
     if (found == roles_.end()) return;
     missing_.erase(name);
     auto& roles = found->second;
-    if (roles.are_filled) roles.lost = now;
+    if (roles.are_filled) {
+        roles.lost = now;
+        roles.precedes_work = false;
+    }
     std::erase_if(roles.tags, [&](const std::string& tag) {
         if (home == nullptr) return true;
         auto with_tag = question;
@@ -96,6 +100,7 @@ void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
         if (is_role_served(*home, change.after.get(), with_tag)) return false;
         auto role = examine_role(*home, tag, roles.lost);
         if (!role) return true;
+        role->precedes_work = roles.precedes_work;
         missing_.try_emplace(name, std::move(*role));
         return false;
     });
@@ -103,6 +108,17 @@ void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
     const auto missing = missing_.find(name);
     roles.are_filled = missing == missing_.end() || missing->second.is_drained;
     if (roles.tags.empty()) roles_.erase(found);
+}
+
+void MissingRoles::apply(const gate::PlannedWork& before, const gate::PlannedWork& after, Now now) {
+    for (auto& [name, role] : missing_) {
+        auto& roles = roles_.at(name);
+        const bool work_begins = before.find_service(name, now.day_ms) == nullptr &&
+                                 after.find_service(name, now.day_ms) != nullptr;
+        // An agent that has not seen the loss cannot know which of the two came first.
+        if (work_begins && roles.lost && !role.is_drained && now.steady >= role.due)
+            roles.precedes_work = role.precedes_work = true;
+    }
 }
 
 Line describe_missing(const std::string& service, const MissingRole& role, const ServiceSum& sum) {
@@ -124,7 +140,7 @@ std::optional<std::int64_t> excuse_missing(const MissingRole& role,
                                            const ServiceSum& sum,
                                            const gate::Permit* permit,
                                            Now now) {
-    if (sum.has_fault) return std::nullopt;
+    if (sum.has_fault || role.precedes_work) return std::nullopt;
     if (role.is_drained) return 0;
     const auto due_ms = now.steady < role.due ? now.day_ms_at(role.due) : 0;
     const auto until_ms =

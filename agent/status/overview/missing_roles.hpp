@@ -1,7 +1,7 @@
 #pragma once
 // The services that have no primary: checks decide about a role, and no instance in service has it.
 //
-// Fed by:  Picture, with each change of a service.
+// Fed by:  Picture, with each change of a service or of the planned work.
 // Read by: Picture.
 // Thread:  the reader's. Pure: time is an argument.
 // Holds:   only tags for which is_role() is true count. Others, such as `replica`, may be absent.
@@ -10,6 +10,7 @@
 #include "agent/discovery/catalog/any_case.hpp"
 #include "agent/discovery/catalog/views.hpp"
 #include "agent/discovery/gate/permit.hpp"
+#include "agent/discovery/gate/planned_work.hpp"
 #include "agent/discovery/verdict/selection.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/service_sum.hpp"
@@ -25,9 +26,10 @@ namespace agent::overview {
 struct MissingRole {
     std::string tag;  // in lower case
     std::int64_t since_ms = 0;
-    SteadyTime due = {};      // until then, the checks might not have noticed the next holder
-    bool has_holder = false;  // an instance has the tag, but does not serve
-    bool is_drained = false;  // that instance is drained
+    SteadyTime due = {};         // until then, the checks might not have noticed the next holder
+    bool has_holder = false;     // an instance has the tag, but does not serve
+    bool is_drained = false;     // that instance is drained
+    bool precedes_work = false;  // It was overdue before planned work on the service began.
 };
 
 class MissingRoles {
@@ -39,6 +41,7 @@ public:
                const catalog::ServiceView* home,
                const verdict::Question& question,
                Now now);
+    void apply(const gate::PlannedWork& before, const gate::PlannedWork& after, Now now);
 
     [[nodiscard]] const Missing& all() const { return missing_; }
 
@@ -47,6 +50,7 @@ private:
         std::set<std::string> tags;  // in lower case
         std::optional<Now> lost;     // the last change before which all were filled
         bool are_filled = false;
+        bool precedes_work = false;  // as in MissingRole
     };
 
     std::map<std::string, Roles, catalog::FoldedOrder> roles_;  // by service

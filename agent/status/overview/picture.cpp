@@ -279,6 +279,8 @@ bool Picture::apply(const expectations::Expectations& expectations) {
 }
 
 void Picture::apply(gate::PlannedWork planned) {
+    pass_time();
+    roles_.apply(planned_, planned, now_);
     planned_ = std::move(planned);
     changed_.insert(noted_.begin(), noted_.end());
 }

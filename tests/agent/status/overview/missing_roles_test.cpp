@@ -7,6 +7,8 @@
 #include "agent/discovery/catalog/abroad.hpp"
 #include "agent/discovery/catalog/instance_view.hpp"
 #include "agent/discovery/catalog/views.hpp"
+#include "agent/discovery/gate/permit.hpp"
+#include "agent/discovery/gate/planned_work.hpp"
 #include "agent/status/overview/overview.hpp"
 #include "agent/status/overview/picture.hpp"
 #include "agent/status/overview/service_sum.hpp"
@@ -148,6 +150,29 @@ TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one
     EXPECT_TRUE(show(db({primary, replica})).wrong.empty()) << "the switch after the drain";
     now_ms += 5'000;
     EXPECT_EQ(picture.look().wrong.size(), 1U);
+}
+
+TEST_F(MissingRolesTest, planned_work_excuses_only_a_role_that_was_not_overdue_when_it_began) {
+    const gate::Permit permit{.instances = {{"db", "db"}}, .until_ms = 1'000'000};
+    const gate::PlannedWork job{
+        {std::make_shared<gate::HostPermits>(gate::HostPermits{"host1", {permit}})}};
+    const auto lose_primary_before_job = [&](std::int64_t by_ms) {
+        picture.apply(gate::PlannedWork());
+        show(db({primary, replica}));
+        show(db({replica, replica}));
+        now_ms += by_ms;
+        picture.apply(job);
+        now_ms += 60'000;
+    };
+
+    lose_primary_before_job(5'000);
+    EXPECT_EQ(picture.look().wrong.size(), 1U);
+    EXPECT_EQ(show(db({replica})).wrong.size(), 1U) << "the job has stopped an instance";
+
+    lose_primary_before_job(4'000);
+    EXPECT_TRUE(picture.look().wrong.empty());
+    picture.apply(job);
+    EXPECT_TRUE(picture.look().wrong.empty()) << "the same work goes on";
 }
 
 TEST_F(MissingRolesTest, the_report_of_an_older_agent_does_not_outlast_a_switch) {
