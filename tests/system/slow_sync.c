@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 static const volatile int64_t* delay_ms;
@@ -18,9 +19,18 @@ __attribute__((constructor)) static void begin(void) {
     close(file);
 }
 
+static int64_t now_ms(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (now.tv_sec * 1000) + (now.tv_nsec / 1000000);
+}
+
+// The real sync and the delays of a busy machine are part of the time, and do not add to it.
 static int sync_slowly(long call, int file) {
-    for (int64_t waited = 0; waited < *delay_ms; waited += 50) usleep(50000);
-    return (int)syscall(call, file);
+    const int64_t begun = now_ms();
+    const int result = (int)syscall(call, file);
+    while (now_ms() - begun < *delay_ms) usleep(5000);
+    return result;
 }
 
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): glibc's names are reserved
