@@ -167,10 +167,10 @@ class Programs(OneHost):
         loader = needs.unpacked("32-bit") / "lib32/ld-linux.so.2"
         compiler, = BITS_32.glob("usr/lib/gcc/*/*/32")
         headers = [word for folder in ("", "x86_64-linux-gnu") for word in ("-idirafter", f"/usr/include/{folder}")]
-        gcc = ["gcc", "-m32", f"--sysroot={BITS_32}", f"-B{compiler}", *headers, "-nodefaultlibs", BITS_32 / "lib32/libc.so.6"]
+        gcc = ["/usr/bin/gcc", "-m32", f"--sysroot={BITS_32}", f"-B{compiler}", *headers, "-nodefaultlibs", BITS_32 / "lib32/libc.so.6"]
         folder = self.directory / "32"
         folder.mkdir()
-        self.output(*gcc, "-std=gnu11", "-O2", "-Wall", "-Werror", "-fvisibility=hidden", "-shared", "-fPIC", "-o",
+        self.output(*gcc, "-std=gnu2x", "-O2", "-Wall", "-Werror", "-fvisibility=hidden", "-shared", "-fPIC", "-o",
                     folder / MODULE.name, ROOT / "packaging/nss/nss_roster.c")
         find = self.compiled(C, *gcc)
         for modules, address in ((MODULE.parent, DNS), (folder, LINK)):

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import platform
+import re
 import subprocess
 import tempfile
 import unittest
@@ -27,8 +28,13 @@ def check_symbols(file):
 class Symbols(unittest.TestCase):
     @unittest.skipIf(platform.libc_ver()[1] != "2.36", "needs Debian 12, where releases are built")
     def test_the_program_needs_no_more_than_glibc_2_34_and_gcc_11(self):
+        """A newer compiler than that of the releases may need its own libraries."""
+        compilers = re.findall(r"GCC: \(.*\) (\d+)", subprocess.check_output(["readelf", "--string-dump=.comment", BINARY], text=True))
+        allowed = set() if set(compilers) == {"12"} else {"GLIBCXX", "CXXABI", "GCC"}
+
         done = check_symbols(BINARY)
-        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        too_new = set(re.findall(r" needs ([A-Z]+)_", done.stderr))
+        self.assertEqual((done.returncode, too_new - allowed), (1 if too_new else 0, set()), done.stderr)
 
     def test_a_newer_symbol_is_named(self):
         program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "program")
@@ -53,7 +59,7 @@ class Packing(unittest.TestCase):
         self.assertFalse(check and done.returncode, done.stdout + done.stderr)
         return done
 
-    def list_libraries(self, header):
+    def list_libraries(self, header, compiler="/usr/bin/gcc"):
         (self.folder / "source").mkdir()
         (self.folder / "source/main.c").write_text(f"#include <{header}>\n#include <zlib.h>\nint main() {{ return !zlibVersion(); }}\n")
         (self.folder / "source/CMakeLists.txt").write_text("""cmake_minimum_required(VERSION 3.25)
@@ -61,7 +67,7 @@ class Packing(unittest.TestCase):
             set(CMAKE_LINK_DEPENDS_USE_LINKER OFF)
             add_executable(roster main.c)
             target_link_libraries(roster z libyaml.a -Wl,--dependency-file=roster.inputs)""")
-        self.shell("cmake -G Ninja -S source -B build && ninja -C build")
+        self.shell("CC=$1 cmake -G Ninja -S source -B build && ninja -C build", compiler)
         return self.shell('"$0/notices" build/roster notices', check=False)
 
     def test_the_list_has_what_the_compiler_and_the_linker_have_read(self):
@@ -74,6 +80,21 @@ class Packing(unittest.TestCase):
             self.assertEqual(listed[name], (kind, self.shell("dpkg-query -W -f '${Version}' $1", name).stdout))
             self.assertEqual((self.folder / "notices" / name).exists(), kind == "STATIC_LINK")
         self.assertNotIn("libre2-dev", listed)
+
+    def test_a_gcc_from_no_package_is_listed_with_its_version(self):
+        own = pathlib.Path(self.shell("/usr/bin/gcc -print-libgcc-file-name").stdout.strip()).parent
+        copy = self.folder / own.relative_to("/usr")
+        self.shell("""mkdir -p bin $2; cp -rs $1/. $2
+            printf '#!/bin/sh\nexec /usr/bin/gcc -B %s "$@"\n' $2 >bin/gcc; chmod +x bin/gcc""", own, copy)
+        for file in copy.glob("crt*.o"):  # The linker would note the targets of the links.
+            content = file.read_bytes()
+            file.unlink()
+            file.write_bytes(content)
+
+        self.assertEqual(self.list_libraries("raft.h", self.folder / "bin/gcc").stderr, "")
+        packages = json.loads((self.folder / "notices/roster.spdx.json").read_text())["packages"]
+        version = self.shell("/usr/bin/gcc -dumpfullversion").stdout.strip()
+        self.assertIn(("gcc", version), [(each["name"], each["versionInfo"]) for each in packages])
 
     def test_a_library_from_no_package_is_refused(self):
         (self.folder / "foreign.h").touch()
