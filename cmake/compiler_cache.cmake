@@ -25,7 +25,7 @@ function(precompile target header)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header}
     ${PROJECT_SOURCE_DIR}/cmake/house_pch.hpp ${Boost_INCLUDE_DIRS}/boost/version.hpp ${CMAKE_CXX_COMPILER})
   separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 ${flags} -E -P -dD ${header}
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++${CMAKE_CXX_STANDARD} ${flags} -E -P -dD ${header}
     OUTPUT_VARIABLE text ERROR_QUIET)
   string(SHA256 sum "${CMAKE_BUILD_TYPE} ${CMAKE_CXX_COMPILER_VERSION} ${text}")
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx.gch.sum ${sum})

@@ -9,7 +9,8 @@ if(ROSTER_WERROR)
     $<$<COMPILE_LANGUAGE:CXX>:-Wold-style-cast -Woverloaded-virtual>
     $<$<CXX_COMPILER_ID:GNU>:-Wduplicated-cond -Wlogical-op -Wshadow=local>  # A unit shares the names at file scope.
     $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-mismatched-new-delete>  # g++ 12 gives false warnings for coroutines,
-    $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-maybe-uninitialized -Wno-restrict>)  # and for std::optional and std::string.
+    $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-maybe-uninitialized -Wno-restrict>  # and for std::optional and std::string.
+    $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-dangling-reference>)  # g++ 16 suspects a returned reference if any argument is a temporary.
 else()
   target_compile_options(house_flags INTERFACE -w)  # Without warnings, compiling takes 10 % less time.
 endif()
@@ -25,6 +26,10 @@ if(LLD)
 endif()
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|amd64")
   target_compile_options(house_flags INTERFACE -fcf-protection)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+    # -O2 implies these. Without them, the precompiled header would not fit the rooms with a lower level.
+    target_compile_options(house_flags INTERFACE -munroll-only-small-loops -mvzeroupper)
+  endif()
 elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
   target_compile_options(house_flags INTERFACE -mbranch-protection=standard)
 endif()

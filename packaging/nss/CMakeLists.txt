@@ -1,12 +1,12 @@
 # Builds libnss_roster.so.2. This folder can also be built alone and needs no library, for example for 32-bit programs:
 #   cmake -S packaging/nss -B build/nss32 -DCMAKE_C_FLAGS=-m32 && cmake --build build/nss32
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(libnss_roster LANGUAGES C)
 include(GNUInstallDirs)
 
 add_library(nss_roster SHARED nss_roster.c)
 set_target_properties(nss_roster PROPERTIES
-  C_STANDARD 11 C_VISIBILITY_PRESET hidden VERSION 2 SOVERSION 2)
+  C_STANDARD 23 C_VISIBILITY_PRESET hidden VERSION 2 SOVERSION 2)
 if(TARGET house_flags)  # Use the project's warnings and hardening, but not its libraries.
   target_compile_options(nss_roster PRIVATE $<TARGET_PROPERTY:house_flags,INTERFACE_COMPILE_OPTIONS>)
   target_link_options(nss_roster PRIVATE $<TARGET_PROPERTY:house_flags,INTERFACE_LINK_OPTIONS>)
