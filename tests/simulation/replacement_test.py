@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Files that were written before any machine existed keep a fleet whole while every machine is replaced. Times have their defaults.
 
 A seed varies the order and times of starts, whether a machine or its image ran alone before, reused names and addresses, how late each

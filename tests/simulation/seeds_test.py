@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A minute of fixed seeds. tests/simulate plays others."""
 
 import os

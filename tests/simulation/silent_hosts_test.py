@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """With default settings, a dead host leaves all answers within its times, whatever its role is, and a living host never does."""
 
 import asyncio

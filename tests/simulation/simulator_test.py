@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The simulator repeats itself, notices an agent that breaks its promise, and tells that in few steps. Faults that it has found stay mended."""
 
 import argparse

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """With default settings and a single fault, Roster keeps every stated time, without any grace."""
 
 import math
