@@ -77,7 +77,7 @@ class SlowServers(unittest.TestCase):
             self.assertEqual(owners[-1].stdout.readline(), "running\n")
 
         for server in self.fleet.servers:
-            self.delay_syncs(server, 800)
+            self.delay_syncs(server, 600)
         time.sleep(30)
         for server in self.fleet.servers:
             self.delay_syncs(server, 0)
