@@ -30,7 +30,7 @@ class Symbols(unittest.TestCase):
     def test_the_program_needs_no_more_than_glibc_2_34_and_gcc_11(self):
         """A newer compiler than that of the releases may need its own libraries."""
         compilers = re.findall(r"GCC: \(.*\) (\d+)", subprocess.check_output(["readelf", "--string-dump=.comment", BINARY], text=True))
-        allowed = set() if set(compilers) == {"12"} else {"GLIBCXX", "CXXABI", "GCC"}
+        allowed = set() if set(compilers) <= {"12"} else {"GLIBCXX", "CXXABI", "GCC"}
 
         done = check_symbols(BINARY)
         too_new = set(re.findall(r" needs ([A-Z]+)_", done.stderr))
