@@ -109,6 +109,11 @@ class Lint(unittest.TestCase):
         for _ in range(2):
             self.assertEqual(self.findings(), (1, ["coord/new.cpp:3 modernize-use-nullptr"]))
 
+    def test_a_header_that_the_compiler_of_the_packages_lacks_is_reported(self) -> None:
+        self.write("coord/new.cpp", "#include <format>\n")
+
+        self.assertEqual(self.findings(), (1, ["coord/new.cpp:1 clang-diagnostic-error"]))
+
     def test_a_folder_of_headers_is_checked(self) -> None:
         self.write("coord/headers/new.hpp", "#pragma once\ninline int* third() { return 0; }\n")
 
