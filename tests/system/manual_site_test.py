@@ -21,7 +21,9 @@ class Site(unittest.TestCase):
         self.site = self.tree / "build/site"
 
     def build(self) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([ROOT / "packaging/site", self.tree], capture_output=True, text=True, check=False)
+        other = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (other / "python3").symlink_to("/bin/false")  # The first Python on a user's PATH may lack Debian's modules.
+        return subprocess.run(["env", f"PATH={other}:/usr/bin:/bin", ROOT / "packaging/site", self.tree], capture_output=True, text=True, check=False)
 
     def test_the_manual_becomes_a_site_with_a_search_index(self) -> None:
         for entry in ROOT.iterdir():
