@@ -98,11 +98,13 @@ def handle_stopping(handler: Callable[..., object]) -> None:
             signal.signal(number, handler)
 
 
-def start_worker(free: "multiprocessing.SimpleQueue[int]") -> None:
+def start_worker(free: "multiprocessing.SimpleQueue[int]", parent: int) -> None:
     """A simulator and its driver take turns, so they share one processor. A worker ends with its parent."""
     os.sched_setaffinity(0, {free.get()})
     handle_stopping(stop_worker)
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+    if os.getppid() != parent:  # It has ended already, so no signal will come.
+        os._exit(1)
 
 
 def play_in_worker(seed: int, program: str) -> Outcome:
@@ -115,11 +117,12 @@ def play_in_worker(seed: int, program: str) -> Outcome:
 def search(seeds: Iterable[int], program: str, seconds: float = float("inf")) -> Iterator[tuple[int, Outcome]]:
     """Yields the outcomes as they come. It begins no further seed after the time."""
     deadline, workers, left = time.monotonic() + max(seconds, 1), len(os.sched_getaffinity(0)), iter(seeds)
-    free = multiprocessing.SimpleQueue()
+    context = multiprocessing.get_context("fork")  # The workers of a fork server would outlive this process.
+    free = context.SimpleQueue()
     for processor in os.sched_getaffinity(0):
         free.put(processor)
     running: dict[concurrent.futures.Future[Outcome], int] = {}
-    with concurrent.futures.ProcessPoolExecutor(workers, initializer=start_worker, initargs=[free]) as pool:
+    with concurrent.futures.ProcessPoolExecutor(workers, context, initializer=start_worker, initargs=(free, os.getpid())) as pool:
         try:
             while True:
                 while len(running) < workers and time.monotonic() < deadline and (seed := next(left, None)) is not None:

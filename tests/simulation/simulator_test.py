@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import runpy
+import signal
 import subprocess
 import tempfile
 import time
@@ -987,15 +988,17 @@ class Command(unittest.TestCase):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         self.assertIn(play(plan_seed(1)._replace(steps=()), PROGRAM).checksum, done.stdout)
 
-    def test_sigterm_ends_a_search_with_its_workers(self):
-        with subprocess.Popen([SIMULATE, "--program", PROGRAM, "--start", "1", "--minutes", "60"], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
-            run.stdout.readline()
-            while not any(map(list_children, list_children(run.pid))):  # until a worker has started a simulator
-                time.sleep(0.01)
-            run.terminate()
-            run.communicate()  # Workers would keep the pipes open.
+    def test_a_signal_ends_a_search_with_its_workers(self):
+        command = [SIMULATE, "--program", PROGRAM, "--start", "1", "--minutes", "60"]
+        for number, code in ((signal.SIGTERM, 130), (signal.SIGKILL, -signal.SIGKILL)):
+            with self.subTest(number), subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
+                run.stdout.readline()
+                while not any(map(list_children, list_children(run.pid))):  # until a worker has started a simulator
+                    time.sleep(0.01)
+                run.send_signal(number)
+                run.communicate(timeout=120)  # Workers would keep the pipes open.
 
-        self.assertEqual(run.returncode, 130)
+                self.assertEqual(run.returncode, code)
 
     def test_only_a_long_run_fails_for_a_goal_that_it_has_missed(self):
         def exit_code(seeds, reached):
