@@ -96,6 +96,10 @@ class Packing(unittest.TestCase):
         version = self.shell("/usr/bin/gcc -dumpfullversion").stdout.strip()
         self.assertIn(("gcc", version), [(each["name"], each["versionInfo"]) for each in packages])
 
+    def test_a_path_of_the_linker_may_begin_with_two_slashes(self):
+        self.list_libraries("raft.h")
+        self.shell('sed -i s,^/,//, build/roster.inputs; "$0/notices" build/roster again; cmp notices/README again/README')
+
     def test_a_library_from_no_package_is_refused(self):
         (self.folder / "foreign.h").touch()
 
