@@ -26,6 +26,8 @@ SETUP_MAX = 120  # seconds
 WORK_MAX = 240  # for which an operator goes on trying after the last fault has healed
 SETTLING = 45  # after the last step
 
+last_folder: list[str] = []  # A worker removes it when a signal ends its history.
+
 
 class Outcome(NamedTuple):
     violations: list[Violation]
@@ -122,6 +124,7 @@ async def live_until(world: World, seconds: float | None) -> None:
 
 def play(plan: Plan, program: str, until: float | None = None) -> Outcome:
     with tempfile.TemporaryDirectory(prefix="roster-", dir=find_folder()) as folder:
+        last_folder[:] = [folder]
         simulator = Simulator(program, plan.seed, folder)
         world, crashes = World(plan, simulator), []
         try:

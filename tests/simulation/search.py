@@ -8,6 +8,7 @@ import json
 import multiprocessing
 import os
 import pathlib
+import shutil
 import signal
 import sys
 import time
@@ -16,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from goals import list_goals
-from history import CRASH, Outcome, play
+from history import CRASH, Outcome, last_folder, play
 from known import find_known
 from outage_judge import Violation
 from plan import Plan, make_plan
@@ -87,9 +88,21 @@ def try_play(plan: Plan, program: str, until: float | None = None) -> Outcome:
         return Outcome([violation], set(), [violation.evidence], "", 0, 0, "")
 
 
+def list_children(pid: int) -> list[int]:
+    return [int(word) for word in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
 def stop_worker(*_: object) -> None:
+    """It raises no exception, because asyncio or the pool might catch that and go on."""
     handle_stopping(lambda *_: None)  # A second signal must not interrupt the removal of its folder.
-    raise SystemExit
+    try:
+        for simulator in list_children(os.getpid()):
+            os.kill(simulator, signal.SIGKILL)
+            os.waitpid(simulator, 0)
+        for folder in last_folder:
+            shutil.rmtree(folder)
+    finally:
+        os._exit(1)
 
 
 def handle_stopping(handler: Callable[..., object]) -> None:
@@ -108,10 +121,7 @@ def start_worker(free: "multiprocessing.SimpleQueue[int]", parent: int) -> None:
 
 
 def play_in_worker(seed: int, program: str) -> Outcome:
-    try:
-        return try_play(plan_seed(seed), program)
-    except SystemExit:
-        os._exit(1)  # The pool would keep it alive.
+    return try_play(plan_seed(seed), program)
 
 
 def search(seeds: Iterable[int], program: str, seconds: float = float("inf")) -> Iterator[tuple[int, Outcome]]:

@@ -28,7 +28,7 @@ from guarantees import Settings
 from history import CRASH, Outcome, play
 from known import KNOWN
 from plan import FEATURES, Plan, Step
-from search import list_new, list_seeds, plan_seed, shrink, tell_failure
+from search import list_children, list_new, list_seeds, plan_seed, shrink, tell_failure
 from steps import KINDS, Turn
 from world import Instance
 
@@ -56,10 +56,6 @@ def always(manner):
 def find_instances(turn, service):
     """Those on the first hosts come first. The first host is a server, and the last one has clients."""
     return sorted((instance for instance in turn.world.instances if instance.service == service), key=lambda instance: instance.host.name)
-
-
-def list_children(pid):
-    return pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
 
 
 class Plans(unittest.TestCase):
