@@ -297,8 +297,10 @@ class Volumes(ContainerCase):
     def test_dev_needs_no_tmp(self):
         for writable in ("/var/lib/roster", "/dev/shm"):
             with self.subTest(writable):
+                # A sanitizer does not start if its options name a folder for reports that it cannot make.
                 script = f"""mount -t tmpfs tmpfs /var; mount -t tmpfs -o ro tmpfs /tmp; mount -t tmpfs -o ro tmpfs /dev/shm
-                             mkdir -p {writable}; mount -t tmpfs tmpfs {writable}; unset TMPDIR; exec "$@" """
+                             mkdir -p {writable}; mount -t tmpfs tmpfs {writable}; unset TMPDIR ASAN_OPTIONS UBSAN_OPTIONS TSAN_OPTIONS
+                             exec "$@" """
                 agent = self.container("--dev", prefix=["unshare", "--mount", "sh", "-ec", script, "sh", *AS_USER]).start()
 
                 agent.put("/v1/kv/a", "b")
