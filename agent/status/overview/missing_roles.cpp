@@ -111,13 +111,13 @@ void MissingRoles::apply(const catalog::Change<catalog::ServiceView>& change,
 }
 
 void MissingRoles::apply(const gate::PlannedWork& before, const gate::PlannedWork& after, Now now) {
+    // The work in an agent's first list may have begun before the role was lost.
+    if (!std::exchange(has_seen_work_, true)) return;
     for (auto& [name, role] : missing_) {
-        auto& roles = roles_.at(name);
         const bool work_begins = before.find_service(name, now.day_ms) == nullptr &&
                                  after.find_service(name, now.day_ms) != nullptr;
-        // An agent that has not seen the loss cannot know which of the two came first.
-        if (work_begins && roles.lost && !role.is_drained && now.steady >= role.due)
-            roles.precedes_work = role.precedes_work = true;
+        if (work_begins && !role.is_drained && now.steady >= role.due)
+            roles_.at(name).precedes_work = role.precedes_work = true;
     }
 }
 

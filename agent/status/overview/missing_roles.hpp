@@ -55,6 +55,7 @@ private:
 
     std::map<std::string, Roles, catalog::FoldedOrder> roles_;  // by service
     Missing missing_;
+    bool has_seen_work_ = false;  // whether a list of the planned work has arrived
 };
 
 Line describe_missing(const std::string& service, const MissingRole& role, const ServiceSum& sum);

@@ -56,6 +56,9 @@ protected:
     std::shared_ptr<const catalog::NodeView> host = support::make_node("host1", "10.0.0.1");
     support::Instance primary{.node = host, .tags = {"primary"}};
     support::Instance replica{.node = host};
+    gate::Permit permit{.instances = {{"db", "db"}}, .until_ms = 1'000'000};
+    gate::PlannedWork job{
+        {std::make_shared<gate::HostPermits>(gate::HostPermits{"host1", {permit}})}};
     std::int64_t now_ms = 100'000;
     std::chrono::milliseconds clock_step{0};
     Picture picture{{}, [this] { return support::now_at(now_ms, clock_step); }};
@@ -153,9 +156,6 @@ TEST_F(MissingRolesTest, a_failed_primary_is_a_problem_at_once_and_a_drained_one
 }
 
 TEST_F(MissingRolesTest, planned_work_excuses_only_a_role_that_was_not_overdue_when_it_began) {
-    const gate::Permit permit{.instances = {{"db", "db"}}, .until_ms = 1'000'000};
-    const gate::PlannedWork job{
-        {std::make_shared<gate::HostPermits>(gate::HostPermits{"host1", {permit}})}};
     const auto lose_primary_before_job = [&](std::int64_t by_ms) {
         picture.apply(gate::PlannedWork());
         show(db({primary, replica}));
@@ -173,6 +173,19 @@ TEST_F(MissingRolesTest, planned_work_excuses_only_a_role_that_was_not_overdue_w
     EXPECT_TRUE(picture.look().wrong.empty());
     picture.apply(job);
     EXPECT_TRUE(picture.look().wrong.empty()) << "the same work goes on";
+}
+
+TEST_F(MissingRolesTest, a_later_job_is_no_excuse_on_an_agent_that_started_without_a_primary) {
+    picture.apply(gate::PlannedWork());
+    ASSERT_EQ(show(db({replica, replica})).wrong.size(), 1U);
+    picture.apply(job);
+    EXPECT_EQ(picture.look().wrong.size(), 1U);
+}
+
+TEST_F(MissingRolesTest, a_job_is_an_excuse_on_an_agent_that_started_during_it) {
+    show(db({replica, replica}));
+    picture.apply(job);
+    EXPECT_TRUE(picture.look().wrong.empty());
 }
 
 TEST_F(MissingRolesTest, the_report_of_an_older_agent_does_not_outlast_a_switch) {
