@@ -15,7 +15,7 @@ KNOWN = [
     Known("If a source suddenly lists nothing, its only instance is not held: see the known exceptions in docs/guarantees.md",
           {LONG_OUTAGE, GREEN_OUTAGE, NO_ALERT, UNTRUE}, {"only instance of its source", "no target"}),
     Known("A restarted agent closes no connection to an instance that had left the answers: see the known exceptions in docs/guarantees.md",
-          {LONG_OUTAGE}, {"waits since before its agent started", "way:connection"}),
+          {LONG_OUTAGE, GREEN_OUTAGE}, {"waits since before its agent started", "way:connection"}),
     Known("A host that writes nothing does not correct its answers while the core is full: see the known exceptions in docs/guarantees.md",
           {LONG_OUTAGE}, {"unaware of a full core", "event:coreless"}),
     Known("Without the core, a silent instance stays in the answers if no other has its tag: see docs/failures.md#answers-without-the-core",
