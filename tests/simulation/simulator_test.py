@@ -152,6 +152,18 @@ class Mended(unittest.TestCase):
 
         self.assert_script_holds(script, 60, features=["colours", "virtual", "balancer"])
 
+    def test_a_former_primary_whose_agent_is_paused_loses_its_clients_with_its_session(self):
+        async def script(turn):
+            former, promoted = sorted(find_instances(turn, "db"), key=lambda instance: not instance.is_primary)
+            with turn.world.fault("returned", {"db"}), mock.patch.object(faults, "members", lambda _: [former.host]):
+                paused = turn.world.simulator.spawn(faults.agent_paused(turn))
+                await asyncio.sleep(1)
+                promoted.change(is_primary=True)
+                former.change(is_primary=False)
+                await paused
+
+        self.assert_script_holds(script, 30, hosts=5, features=["primary", "connections", "virtual"])
+
     def test_a_source_that_lists_nothing_takes_no_living_instance_away(self):
         for source in ("containers", "kubernetes", "consul"):
             with self.subTest(source):

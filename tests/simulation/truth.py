@@ -194,7 +194,9 @@ def find_defect(instance: Instance, client: Host) -> str:
         is_gone = (is_cut_off(host) and not is_held_by_its_site) if host in host.site.hosts else not host.is_up
         return "lost" if is_gone else "unreachable" if is_published(instance) else "unchecked"
     if instance.state == "serving":
-        return "role" if instance.check == "role" and not instance.is_primary else ""
+        if instance.check != "role" or instance.is_primary:
+            return ""
+        return "role" if is_followed else "lost"
     if instance.state == "local":
         return "setup" if is_followed and client is not host else "unchecked"
     if instance.state != "ended" and (instance.check not in ("http", "role") or not is_followed or may_be_under_floor(instance)):
